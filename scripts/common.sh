@@ -92,14 +92,15 @@ unpack() {
     die 1 "$1 could not be fetched; install it: apt-get install $1"
 }
 
-# Installs Django, Express and HAProxy for tests/redis/libraries_test.py.
+# Installs Django with Channels, Express, Socket.IO and HAProxy for tests/redis/libraries_test.py.
 install_web_sites() {
   local needed
   unpack haproxy usr/sbin/haproxy
   mapfile -t needed < <(apt-cache depends haproxy | sed -n 's/.* |\?Depends: \(lib\)/\1/p')
-  install_packages python3-django-redis "${needed[@]}"
+  install_packages python3-django-redis python3-channels-redis "${needed[@]}"
   npm install --silent --no-audit --no-fund --ignore-scripts --prefer-offline --prefix build/redis-clients \
-    redis@6 express@5 express-session@1 connect-redis@9 || die 1 "npm could not install Express"
+    redis@6 express@5 express-session@1 connect-redis@9 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ||
+    die 1 "npm could not install Express and Socket.IO"
 }
 
 # configure PRESET [CMAKE ARGUMENT…]: into build/PRESET, quietly unless it fails.

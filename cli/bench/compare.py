@@ -41,6 +41,7 @@ from turns import Contender, Results, median, rate_cell, ratio_cell, ratios, spr
 
 AGE = 400_000  # with the keys, enough for Kahuna's first compaction
 ONE_PARTITION = ("--partitions", "1")
+BESIDE_VALKEY = (["redis"], ["messages"], ["valkey"])  # values of --only
 
 Report = Tuple[str, Mapping[str, object]]  # the table, and the single results for --json
 
@@ -225,6 +226,7 @@ def parse_options() -> argparse.Namespace:
     add("--only", type=lambda text: text.split(","), default=[],
         help="figures whose names begin with these, e.g. set,get; http: the HTTP API, the C++ client and etcd's JSON gateway; "
              "etcd: both over etcd's protocol; redis: the Redis port, and the server that VALKEY names; "
+             "messages: publish and subscribe in both; "
              "valkey: that server, and Kahuna by each interface, with one large bucket, with a cold cache, and at a fixed rate")
     add("--all", action="store_true", help="all figures, instead of the usual ones: " + ", ".join(figures.ALL))
     add("--delay", type=delay_s, metavar="TIME",
@@ -247,10 +249,11 @@ def parse_options() -> argparse.Namespace:
         parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
-    if options.only in (["redis"], ["valkey"]) and (options.delay or not other_stores.Valkey.version()):
+    if options.only in BESIDE_VALKEY and (options.delay or not other_stores.Valkey.version()):
         parser.error(f"--only {options.only[0]} compares with a server on loopback; "
                      "set VALKEY to valkey-server or redis-server, and give no --delay")
-    if options.against or options.only in (["http"], ["etcd"], ["redis"]) or options.footprint or options.backup or options.hit_rate:
+    is_unaged = options.only in (["http"], ["etcd"], ["redis"], ["messages"])
+    if options.against or is_unaged or options.footprint or options.backup or options.hit_rate:
         if options.age is not None or options.set_seconds:
             parser.error("--age and --set-seconds apply only to the figures that --all lists, beside other stores, and to --only valkey")
     else:
@@ -258,7 +261,7 @@ def parse_options() -> argparse.Namespace:
         options.set_seconds = options.set_seconds or 4 * options.seconds
     if options.hit_rate and not other_stores.Valkey.version():
         parser.error("--hit-rate compares with a server; set VALKEY to valkey-server or redis-server")
-    if options.against or options.only not in (["http"], ["etcd"], ["redis"], ["valkey"]):
+    if options.against or options.only not in (["http"], ["etcd"], *BESIDE_VALKEY):
         for prefix in options.only:
             if not figures.beginning_with([prefix]):
                 parser.error(f"--only: the name of no figure begins with '{prefix}'; --help lists them")
@@ -275,6 +278,8 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
         return over_etcds_protocol(options, network, stack)
     if options.only == ["redis"]:
         return redis_protocol.compare(options.build, options.rounds, options.seconds, stack)
+    if options.only == ["messages"]:
+        return redis_protocol.compare_messages(options.build, options.rounds, options.seconds, stack)
     if options.only == ["valkey"]:
         return beside_valkey.compare(options, stack)
     printed, found = with_peers(options, network, chosen, stack)
@@ -282,7 +287,9 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
         return printed, found
     stack.close()
     more_printed, more_found = beside_valkey.compare(options, stack)
-    return f"{printed}\n\n{more_printed}", {**found, "beside Valkey": more_found}
+    stack.close()
+    messages_printed, messages_found = redis_protocol.compare_messages(options.build, options.rounds, options.seconds, stack)
+    return f"{printed}\n\n{more_printed}\n\n{messages_printed}", {**found, "beside Valkey": more_found, "messages": messages_found}
 
 
 def main() -> None:
@@ -305,7 +312,7 @@ def main() -> None:
     except UnknownWorkload as refused:
         sys.exit(str(refused))
     print(printed)
-    peer = options.against or (other_stores.Valkey.version() if options.only in (["redis"], ["valkey"]) else etcd_version())
+    peer = options.against or (other_stores.Valkey.version() if options.only in BESIDE_VALKEY else etcd_version())
     print(f"\nCompared with {peer}, {network.describe()}.")
     turns = "interleaved rounds" if options.interleave else "turns"
     print(f"Each figure is the median of {options.rounds} {turns} of {options.seconds} s. A ratio also has its lowest and highest value.")

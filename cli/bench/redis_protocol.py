@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from contextlib import ExitStack
 from functools import partial
 from typing import Sequence
@@ -50,3 +51,28 @@ def compare(build: str, rounds: int, seconds: int, stack: ExitStack) -> tuple[st
                      ratio_cell(results["pipeline"], mine)])
     return table(["64 clients", "Kahuna /s (p50, p99 ms)", "peer /s (p50, p99 ms)", "times the peer", "the same at all nodes",
                   "one connection, of 64"], rows), found
+
+
+def compare_messages(build: str, rounds: int, seconds: int, stack: ExitStack) -> tuple[str, dict[str, Results]]:
+    """The publishers use the leader, and the subscribers all nodes. Valkey neither stores a message nor waits for its replicas."""
+    def load(ports: Sequence[int], subscribers: int, connections: int) -> Result:
+        endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
+        return peer_load(f"{build}/channelload", endpoints, f"--subscribers {subscribers}", HTTP_CLIENTS, connections, seconds)
+
+    def load_kahuna(subscribers: int, connections: int) -> Result:
+        leader = kahuna.ports[f"n{kahuna.leader()}"]
+        return load(sorted(kahuna.ports.values(), key=lambda port: port != leader), subscribers, connections)
+
+    valkey, kahuna = stack.enter_context(Valkey(build)), stack.enter_context(KahunaRedis(build))
+    valkey.suspend()
+    kahuna.suspend()
+    found, rows = {}, []
+    for subscribers, connections in itertools.product((1, 100, 5000), (HTTP_CLIENTS, 1)):
+        name = f"{subscribers:,}, {connections}"
+        found[name] = results = take_turns(name, {
+            "valkey": Contender(valkey, partial(load, valkey.ports, subscribers, connections)),
+            "kahuna": Contender(kahuna, partial(load_kahuna, subscribers, connections)),
+        }, rounds)
+        rows.append([name, rate_cell(results["kahuna"]), rate_cell(results["valkey"]), ratio_cell(results["kahuna"], results["valkey"])])
+    return table(["subscribers, connections of 64 publishers", "Kahuna's deliveries /s (p50, p99 ms)", "peer's", "times the peer"],
+                 rows), found

@@ -215,7 +215,7 @@ rights rights::of_node(std::string_view name) {
   found->user = "node " + std::string(name);
   found->may_observe = true;
   for (const auto what : {right::read, right::write})
-    found->add({what, range_kind::prefix, std::string(routing::cursor_prefix)});
+    for (const auto prefix : routing::internal_prefixes) found->add({what, range_kind::prefix, std::string(prefix)});
   rights made;
   made.contents_ = std::move(found);
   return made;

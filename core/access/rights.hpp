@@ -22,7 +22,7 @@ class rights {
  public:
   // An unknown or disabled user has none.
   static rights of(const access_record& record, std::string_view user);
-  // For a node that connects like a client: it may observe, and use the keys of cursors.
+  // For a node that connects like a client: it may observe, and use the internal keys.
   static rights of_node(std::string_view name);
   // For clients of an open node.
   static rights all();

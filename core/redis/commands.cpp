@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/redis/channels.hpp"
 #include "core/redis/invocation.hpp"
 #include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
@@ -25,8 +26,17 @@ reply run_time(invocation& call) {
           .items = {bulk(std::to_string(call.now_ms() / 1000)), bulk(std::to_string(call.now_ms() % 1000 * 1000))}};
 }
 
+// The leader does not know the subscribers, so the port puts their number in place of this reply.
+template <bool IsInScript>
+reply run_publish(invocation& call) {
+  call.publish(channel_key(IsInScript ? "" : call.words[1].view()));
+  return integer(0);
+}
+
 constexpr command_row other_rows[] = {
     {"eval", -3, key_layout::counted, key_use::both, nullptr},
+    {publishing_eval, -3, key_layout::counted, key_use::both, nullptr},
+    {"publish", 3, key_layout::channel, key_use::write, run_publish<false>, key_need::name},
     {"ping", -1, key_layout::none, key_use::read, run_ping},
     {"echo", 2, key_layout::none, key_use::read, [](invocation& call) { return bulk(call.words[1]); }},
     {"time", 1, key_layout::none, key_use::read, run_time},
@@ -36,6 +46,8 @@ constexpr command_row other_rows[] = {
 constexpr std::string_view unknown_to_port = "ERR unknown command '", unknown_to_script = "ERR the command '";
 
 constexpr std::string_view commands_of_level_8[] = {"hlen", "hkeys", "hvals", "hsetnx", "hscan", "strlen", "delifeq", "delex"};
+
+bool publishes(const command_row& row) { return row.layout == key_layout::channel || row.name == publishing_eval; }
 
 // Whether it is a SET that returns the old value, or compares it. An argument that only looks like such an option counts too.
 bool is_reading_set(const command_row& row, const kv::redis_command& command) {
@@ -50,6 +62,11 @@ const command_row* find_command(const shared_bytes& name) {
     for (const auto& row : rows)
       if (is_word(name, row.name)) return &row;
   return nullptr;
+}
+
+const command_row& publish_of_script() {
+  static constexpr command_row row{"publish", 3, key_layout::channel, key_use::write, run_publish<true>};
+  return row;
 }
 
 std::string wrong_arity(std::string_view name) {
@@ -79,6 +96,7 @@ std::optional<reply> why_invalid(const command_row* row, const kv::redis_command
     return failure(std::string(unknown_to_port) + std::string(command.words[0].view().substr(0, 64)) +
                    "'; Kahuna's manual lists the commands that it serves");
   if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
+  if (row->layout == key_layout::channel) return why_invalid(topic{false, command.words[1].str()});
   for (const auto place : key_places(*row, command))
     if (auto wrong = check_key(command.database, command.words[place].view())) return wrong;
   return std::nullopt;
@@ -94,7 +112,8 @@ std::optional<reply> check_key_count(const kv::redis_command& command) {
 }
 
 std::vector<std::size_t> key_places(const command_row& row, const kv::redis_command& command) {
-  if (row.layout == key_layout::none || (row.is_script() && check_key_count(command))) return {};
+  if (row.layout == key_layout::none || row.layout == key_layout::channel) return {};
+  if (row.is_script() && check_key_count(command)) return {};
   if (row.layout == key_layout::first) return {1};
   const std::size_t first = row.is_script() ? 3 : 1;
   const auto end =
@@ -110,6 +129,8 @@ void add_keys(const command_row& row, const kv::redis_command& command, std::vec
   for (const auto place : key_places(row, command))
     keys.push_back(
         {space_of(command.database), stored_key(command.database, words[place].view()), is_read, row.use != key_use::read});
+  if (publishes(row))
+    keys.push_back({kv::durability::persistent, channel_key(row.is_script() ? "" : words[1].view()), false, true});
 }
 
 bool needs_values(const command_row& row, const kv::redis_command& command) {
@@ -117,6 +138,7 @@ bool needs_values(const command_row& row, const kv::redis_command& command) {
 }
 
 format_level level_of(const command_row& row, const kv::redis_command& command) {
+  if (publishes(row)) return format_level_of_channels;
   const auto& words = command.words;
   const bool is_newer =
       std::ranges::find(commands_of_level_8, row.name) != std::end(commands_of_level_8) ||

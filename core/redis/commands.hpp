@@ -16,13 +16,18 @@ namespace kahuna::redis {
 
 class invocation;
 
-// Which arguments are keys. `counted` is the form of EVAL.
-enum class key_layout : std::uint8_t { none, first, all, pairs, counted };
+// Which arguments are keys. `counted` is the form of EVAL. With `channel`, the first one is a channel, which has a key
+// outside the databases.
+enum class key_layout : std::uint8_t { none, first, all, pairs, counted, channel };
 enum class key_use : std::uint8_t { read, write, both };
 // `name`: the command does not look at the old values of its keys, and does not write them again.
 enum class key_need : std::uint8_t { value, name };
 
 inline constexpr format_level format_level_of_more_commands = 8;
+
+// A script need not name its channels. The port sends EVAL under this name if the script may publish, and the step then has the
+// key that stands for all channels.
+inline constexpr const char* publishing_eval = "eval+publish";
 
 struct command_row {
   bool is_script() const { return layout == key_layout::counted; }
@@ -41,6 +46,8 @@ using command_rows = std::vector<const command_row*>;
 
 // nullptr: there is no such command.
 const command_row* find_command(const shared_bytes& name);
+// What a script's PUBLISH runs.
+const command_row& publish_of_script();
 
 inline bool has_arity(const kv::redis_command& command, int arity) {
   return arity < 0 ? std::ssize(command.words) >= -arity : std::ssize(command.words) == arity;

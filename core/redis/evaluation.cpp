@@ -90,8 +90,10 @@ void evaluation::compare_watched() {
 void evaluation::save(const command_row& row, const kv::redis_command& command) {
   saved_.clear();
   if (row.use == key_use::read) return;
-  for (const auto place : key_places(row, command)) {
-    auto& key = keys_.at(space_of(command.database), stored_key(command.database, command.words[place].view()));
+  std::vector<kv::redis_key> used;
+  add_keys(row, command, used);
+  for (auto& named : used) {
+    auto& key = keys_.at(named.space, std::move(named.key));
     if (key.hash != nullptr) key.hash->keep();
     saved_.emplace_back(&key, key);
   }

@@ -1,5 +1,6 @@
 #include "core/redis/invocation.hpp"
 
+#include "core/redis/channels.hpp"
 #include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
 
@@ -87,6 +88,17 @@ bool invocation::erase(slot& key) const {
   next.has_new_lifetime = true;
   keys_.replace(key, std::move(next));
   return true;
+}
+
+void invocation::publish(std::string key) const {
+  constexpr std::size_t bytes_per_step = 512;
+  auto& written = keys_.at(kv::durability::persistent, std::move(key));
+  auto stored = stored_message(++keys_.published, words[1].view(), words[2].view());
+  if (written.is_set) stored.insert(0, written.value.view());
+  steps += stored.size() / bytes_per_step;
+  check_size(stored.size(), "what this command or transaction publishes to the channel");
+  store(written, std::move(stored));
+  expire(written, now_ms() + message_lifetime_ms);
 }
 
 bool is_comparison(const shared_bytes& word) { return is_word(word, "ifeq") || is_word(word, "ifne"); }

@@ -51,6 +51,8 @@ class invocation {
   void expire(slot& key, std::int64_t at_ms) const;
   // Returns whether the key existed.
   bool erase(slot& key) const;
+  // Adds the message of a PUBLISH to those that the step writes to this key (channels.hpp).
+  void publish(std::string key) const;
 
   const std::span<const shared_bytes> words;
   std::uint64_t& steps;

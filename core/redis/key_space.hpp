@@ -58,6 +58,7 @@ class key_space {
   const kv::limits bounds;
   std::int64_t now_ms = 0;       // stands still during the step
   std::size_t parsed_bytes = 0;  // the memory of the parsed hashes
+  std::int64_t published = 0;    // messages
 
  private:
   std::map<name, slot> slots_;

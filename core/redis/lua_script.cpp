@@ -11,6 +11,7 @@
 #include "core/base/check.hpp"
 #include "core/redis/lua_concatenation.hpp"
 #include "core/redis/lua_library.hpp"
+#include "core/redis/words.hpp"
 
 namespace kahuna::redis {
 
@@ -189,6 +190,12 @@ reply lua_script::call() {
     if (!own_keys_.contains(command.words[place].view()))
       return failure("ERR the script uses the key " + quoted(command.words[place]) +
                      ", which is not among its KEYS; pass every key there");
+  if (row->layout == key_layout::channel) {
+    if (!is_word(command_.words[0], publishing_eval))
+      return failure("ERR the script may not publish; write 'PUBLISH' in quotes, and grant its user write on all channels");
+    if (auto wrong = why_invalid(row, command)) return std::move(*wrong);
+    row = &publish_of_script();
+  }
   auto steps = steps_of_call;
   auto made = execute(*row, command, keys_, steps);
   meter_.charge(steps);

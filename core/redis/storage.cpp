@@ -18,7 +18,12 @@ constexpr std::string_view escape_marker = "\xffKAHUNA1beee1011ecc13dd";
 // Returns where the escaped part of a name begins; npos: it has none.
 std::size_t escaped_from(std::string_view name) { return std::min(name.find('\0'), name.find(escape_marker)); }
 
-// Removes "LENGTH:BYTES" from the text.
+}  // namespace
+
+void put_counted(std::string& text, std::string_view bytes) {
+  text.append(std::to_string(bytes.size())).append(":").append(bytes);
+}
+
 std::optional<std::string_view> take_counted(std::string_view& text) {
   const auto colon = text.find(':');
   const auto size = colon != std::string_view::npos ? integer_in(text.substr(0, colon)) : std::nullopt;
@@ -27,8 +32,6 @@ std::optional<std::string_view> take_counted(std::string_view& text) {
   text.remove_prefix(colon + 1 + bytes.size());
   return bytes;
 }
-
-}  // namespace
 
 std::string stored_key(std::uint8_t database, std::string_view name) {
   auto key = "redis" + std::to_string(database) + ':';
@@ -67,7 +70,7 @@ shared_bytes string_in(const shared_bytes& stored) {
 shared_bytes stored_hash(const hash_fields& fields) {
   std::string stored(hash_marker);
   for (const auto& [name, value] : fields)
-    for (const auto bytes : {name, value}) stored.append(std::to_string(bytes.size())).append(":").append(bytes);
+    for (const auto bytes : {name, value}) put_counted(stored, bytes);
   return shared_bytes::copy_of(stored);
 }
 

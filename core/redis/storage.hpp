@@ -23,6 +23,10 @@ bool needs_escape(std::string_view name);
 // Returns the name that a client sees. `stored` is a key without the prefix of its database.
 std::string name_of_key(std::string_view stored);
 
+// These append "LENGTH:BYTES" to the text, and remove it from its start.
+void put_counted(std::string& text, std::string_view bytes);
+std::optional<std::string_view> take_counted(std::string_view& text);
+
 inline constexpr std::size_t hash_fields_max = 10'000;
 inline constexpr const char* wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
 

@@ -68,4 +68,13 @@ bool matches(std::string_view pattern, std::string_view text) {
   return pattern.find_first_not_of('*') == std::string_view::npos;
 }
 
+std::string_view literal_start(std::string_view pattern) { return pattern.substr(0, pattern.find_first_of("*?[\\")); }
+
+std::optional<reply> why_too_wild(std::string_view pattern) {
+  constexpr std::size_t wildcard_bytes_max = 256;
+  if (pattern.size() - literal_start(pattern).size() <= wildcard_bytes_max) return std::nullopt;
+  return failure("ERR a pattern has at most " + std::to_string(wildcard_bytes_max) +
+                 " bytes from its first wildcard on; use a shorter one");
+}
+
 }  // namespace kahuna::redis

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "core/base/shared_bytes.hpp"
+#include "core/redis/reply.hpp"
 
 namespace kahuna::redis {
 
@@ -20,5 +21,9 @@ std::optional<std::int64_t> integer_in(std::string_view text);
 
 // Matches a pattern of KEYS, in time proportional to the product of both lengths.
 bool matches(std::string_view pattern, std::string_view text);
+// Returns the part of a pattern before its first wildcard.
+std::string_view literal_start(std::string_view pattern);
+// Refuses a pattern that would take too long to match.
+std::optional<reply> why_too_wild(std::string_view pattern);
 
 }  // namespace kahuna::redis

@@ -15,9 +15,11 @@ namespace kahuna::routing {
 
 // A grant that covers this prefix by accident covers all Redis keys too.
 inline constexpr std::string_view cursor_prefix = "redis#cursor:";
+// The messages of Redis's channels, and the numbers of their subscribers (core/redis/channels.hpp).
+inline constexpr std::string_view channel_bucket = "redis#channel:";
 
 // Clients may have stored keys under any name, so each prefix is as long as it can be. None contains a slash.
-inline constexpr std::array internal_prefixes{cursor_prefix};
+inline constexpr std::array internal_prefixes{channel_bucket, cursor_prefix};
 
 inline constexpr std::uint64_t internal_history_ms = 60'000;
 // Older leaders would refuse to read all keys as of a moment that only internal keys have lost.

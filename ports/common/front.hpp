@@ -73,8 +73,10 @@ class front {
   void identify(const caller& from, std::string user, security::secret_bytes password, call_record& record, logins::found then);
   // The same for a caller whose user is known.
   void act_for(const messages::act_for& who, call_record& record, logins::found then);
-  // Finds the client that has the rights of this node itself. Requires that the node has a certificate.
-  void act_as_node(logins::found then) { logins_.find_own(std::move(then)); }
+  // Finds the client that has the rights of this node itself.
+  void act_as_node(logins::found then) {
+    settings_.certs.empty() ? logins_.find(std::nullopt, 0, std::move(then)) : logins_.find_own(std::move(then));
+  }
   login_guard& guard() { return guard_; }
   void log_in(const request& asked, std::string body, callers::made then) {
     callers_.log_in(asked, std::move(body), std::move(then));

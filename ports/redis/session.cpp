@@ -2,6 +2,7 @@
 
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/partition_map.hpp"
+#include "ports/redis/message_feed.hpp"
 
 namespace kahuna::web::redis {
 
@@ -34,11 +35,13 @@ reply reply_to(const error& why) {
 std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings) {
   const auto shared = std::make_shared<port>();
   shared->settings = std::move(settings);
+  shared->hub = std::make_shared<message_hub>(*fronts.front());
   std::vector<conversation_maker> makers;
   makers.reserve(fronts.size());
+  // The first maker owns the feed, so that it is destroyed on its own thread.
   for (const auto& front : fronts)
-    makers.emplace_back(
-        [shared, front](conversation_carrier& carrier) { return std::make_shared<session>(*shared, *front, carrier); });
+    makers.emplace_back([shared, front, feed = makers.empty() ? message_feed::make(shared->hub, front) : nullptr](
+                            conversation_carrier& carrier) { return std::make_shared<session>(*shared, *front, carrier); });
   return makers;
 }
 
@@ -64,6 +67,12 @@ const session::own_command* session::find_own(const shared_bytes& name) {
       {"select", 2, &session::serve_select, true},
       {"client", -2, &session::serve_client},
       {"info", -1, &session::serve_info},
+      {"subscribe", -2, &session::serve_subscribe},
+      {"psubscribe", -2, &session::serve_subscribe},
+      {"unsubscribe", -1, &session::serve_unsubscribe},
+      {"punsubscribe", -1, &session::serve_unsubscribe},
+      {"pubsub", -2, &session::serve_pubsub},
+      {"reset", 1, &session::serve_reset, true, false},
       {"readonly", 1, &session::serve_readonly},
       {"auth", -2, &session::serve_auth, false, false},
       {"hello", -1, &session::serve_hello, false, false},
@@ -131,13 +140,14 @@ void session::detach() {
   parts_.reset();
   attached_.reset();
   guarded_.reset();
+  stop_listening();
   left_claim_.force(held_bytes());
 }
 
 std::string session::take_output() {
   if (output_taken_) std::exchange(output_taken_, nullptr)(true);
   report_served();
-  while (awaited_ == 0 && !is_ending_ && out_.size() < portion_bytes && peek() != nullptr) serve_next();
+  while (awaited_ == 0 && !is_ending_ && take_messages() && out_.size() < portion_bytes && peek() != nullptr) serve_next();
   if (awaited_ == 0) {
     command_ = {};
     serving_bytes_ = 0;
@@ -189,6 +199,8 @@ void session::serve_next() {
 void session::dispatch() {
   const auto* own = find_own(words()[0]);
   if (by_ == nullptr && (own == nullptr || own->needs_login)) return identify();
+  if (answer_as_subscriber()) return;
+  if (is_word(words()[0], publishing_eval)) return refuse(why_invalid(nullptr, command_).value_or(reply{}));
   if (own == nullptr) return serve_data();
   name_ = own->name;
   if (!has_arity(command_, own->arity)) return refuse(failure(wrong_arity(own->name)));
@@ -201,9 +213,9 @@ void session::dispatch() {
 // A command runs at the leader of its keys, which may be an older node.
 std::optional<reply> session::why_refused(const command_row* row, const kv::redis_command& command) const {
   if (auto wrong = why_invalid(row, command)) return wrong;
-  if (front_.settings().level() >= format_level_of_more_commands || level_of(*row, command) < format_level_of_more_commands)
-    return std::nullopt;
-  return failure("ERR some nodes of the cluster are too old for this command, its options or its keys; finish the upgrade");
+  const auto level = std::max(front_.settings().level(), kv::format_level_of_redis);
+  return level >= format_level_of_channels || level_of(*row, command) <= level ? std::nullopt
+                                                                               : std::optional(failure(cluster_is_too_old));
 }
 
 void session::serve_data() {
@@ -216,7 +228,8 @@ void session::serve_data() {
   auto first = std::move(command_);
   std::vector<kv::redis_command> commands;
   command_rows rows;
-  if (!is_single_ && !row->is_script() && peek() != nullptr) join_pipeline(commands, rows, key_places(*row, first).size());
+  if (!is_single_ && !row->is_script() && peek() != nullptr)
+    join_pipeline(commands, rows, std::max<std::size_t>(1, key_places(*row, first).size()));
   // Older nodes refuse steps. If the native operations worked meanwhile, users could log in but not out.
   if (commands.empty() && is_cluster_upgraded() && run_natively(first)) return;
   commands.insert(commands.begin(), std::move(first));

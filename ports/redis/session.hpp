@@ -12,6 +12,7 @@
 //   session_login      AUTH, HELLO, and the other commands about the connection
 //   session_scripts    finds and stores the texts of scripts
 //   session_scans      SCAN, KEYS, DBSIZE and FLUSHDB
+//   session_channels   SUBSCRIBE, PUBSUB and their kin
 //   session_info       INFO
 #pragma once
 
@@ -27,12 +28,14 @@
 #include <vector>
 
 #include "client/internal/answers.hpp"
+#include "core/access/rights.hpp"
 #include "core/redis/commands.hpp"
 #include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
 #include "ports/redis/command_counts.hpp"
 #include "ports/redis/command_reader.hpp"
 #include "ports/redis/key_counts.hpp"
+#include "ports/redis/message_hub.hpp"
 #include "ports/redis/redis_port.hpp"
 #include "ports/redis/script_cache.hpp"
 
@@ -43,6 +46,9 @@ using namespace kahuna::redis;
 // Libraries choose their commands by this version.
 inline constexpr const char* redis_version = "7.0.0";
 
+inline constexpr const char* cluster_is_too_old =
+    "ERR some nodes of the cluster are too old for this command, its options or its keys; finish the upgrade";
+
 // What the connections of the port share.
 struct port {
   port_settings settings;
@@ -52,6 +58,7 @@ struct port {
   std::atomic<std::uint64_t> commands{0};
   command_counts by_command{};
   std::shared_ptr<key_counts> counts = std::make_shared<key_counts>();
+  std::shared_ptr<message_hub> hub{};
 };
 
 // Requires that the error has applied nothing.
@@ -200,6 +207,9 @@ class session final : public conversation, public std::enable_shared_from_this<s
 
   // --- session_login
   void on_login(const principal_pointer& by);
+  // The users as this node knows them; nullptr: the session may do everything.
+  std::shared_ptr<const access::access_record> known_users() const;
+  access::rights rights_by(const std::shared_ptr<const access::access_record>& users) const;
   void identify();
   void log_in(const std::string& user, const shared_bytes& password, std::function<void()> then);
   void serve_auth();
@@ -208,19 +218,21 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_client();
   void serve_readonly();
   void serve_quit();
+  void serve_reset();
 
   // --- session_scripts
   void learn_script(const shared_bytes& text, std::function<void(const std::string& digest)> then);
   void find_script(const shared_bytes& digest, std::function<void(std::optional<shared_bytes>)> then);
   void tell_scripts(const std::shared_ptr<reply>& found);
+  void serve_known_script();
   void serve_eval();
   void serve_evalsha();
   void serve_script();
 
   // --- session_scans
   std::string cursor_key(std::uint64_t cursor) const;
-  // Continues with the client that may use the keys of cursors, or answers the command with an error.
-  void find_cursor_keeper(std::function<void(const principal_pointer&)> then);
+  // Continues with the client that may use internal keys, or answers the command with an error.
+  void act_as_node(std::function<void(const principal_pointer&)> then);
   void begin_scan(const std::shared_ptr<scan>& walk);
   void continue_scan(const std::shared_ptr<scan>& walk);
   void collect(const std::shared_ptr<scan>& walk);
@@ -230,6 +242,23 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_keys();
   void serve_dbsize();
   void serve_flushdb();
+
+  // --- session_channels
+  // Returns whether a reply may follow what it has added to the output.
+  bool take_messages();
+  // True: the connection is subscribed in RESP2, which allows few commands, and the present one has been answered.
+  bool answer_as_subscriber();
+  void count_receivers(const kv::redis_step& step, const command_rows& rows, kv::redis_response& ran) const;
+  // Returns the present command's arguments from this word on, or answers the command with an error.
+  std::optional<std::vector<topic>> topics_from(std::size_t place, bool is_pattern);
+  using allowed = std::function<void(timestamp since, const std::shared_ptr<const access::access_record>& judged_by)>;
+  void check_rights(const std::vector<topic>& topics, allowed then);
+  void read_counts(const std::vector<topic>& topics, key_range keys,
+                   std::function<void(std::map<std::string, std::int64_t>)> then);
+  void stop_listening();
+  void serve_subscribe();
+  void serve_unsubscribe();
+  void serve_pubsub();
 
   // --- session_info
   void serve_info();
@@ -265,6 +294,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::size_t watched_bytes_ = 0;
   // Redis's WATCH cannot fail, so a program may ignore its reply. Its transaction must not run unguarded then.
   std::size_t unconfirmed_watches_ = 0;
+  std::shared_ptr<message_hub::waker> listener_;  // not nullptr: the hub knows this session
+  bool is_subscribed_ = false;
   executor::timer pause_;
   std::function<void(bool)> output_taken_;  // continues a reply that is sent in parts
 

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <initializer_list>
 
-#include "core/access/rights.hpp"
 #include "core/base/text/units.hpp"
 #include "ports/redis/session.hpp"
 
@@ -37,8 +36,8 @@ bool asks_for(const std::vector<shared_bytes>& words, std::string_view section) 
 // rate that the user's program needs.
 void session::serve_info() {
   if (!asks_for(words(), "keyspace")) return answer_info({});
-  const auto users = by_->login ? front_.settings().users().record : nullptr;
-  const auto rights = users != nullptr ? access::rights::of(*users, user()) : access::rights::all();
+  const auto users = known_users();
+  const auto rights = rights_by(users);
   key_counts::databases readable;
   for (std::uint8_t database = 0; database != UINT8_MAX; ++database)
     if (is_database(database) && rights.may({access::right::read, access::range_kind::prefix, stored_key(database, "")}))
@@ -82,8 +81,12 @@ void session::answer_info(const key_counts::databases& readable) {
        {"maxmemory", node.memory_bytes_max},
        {"maxmemory_policy", space_of(database_) == kv::durability::ephemeral ? "allkeys-lru" : "noeviction"}});
   add("Persistence", "persistence", {{"loading", "0"}});
+  const auto listening = port_.hub->use([](const subscriptions& table) { return table.figures(); });
   add("Stats", "stats",
       {{"total_connections_received", std::to_string(port_.connections.load())},
+       {"pubsub_channels", listening.channels},
+       {"pubsub_patterns", listening.patterns},
+       {"client_output_buffer_limit_disconnections", listening.dropped_as_slow},
        {"total_commands_processed", port_.commands.load()},
        {"evicted_keys", node.evictions},
        {"total_error_replies", port_.by_command.errors()}});

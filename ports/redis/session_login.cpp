@@ -29,6 +29,14 @@ void session::on_login(const principal_pointer& by) {
   });
 }
 
+std::shared_ptr<const access::access_record> session::known_users() const {
+  return by_->login ? front_.settings().users().record : nullptr;
+}
+
+access::rights session::rights_by(const std::shared_ptr<const access::access_record>& users) const {
+  return users != nullptr ? access::rights::of(*users, user()) : access::rights::all();
+}
+
 // A pipeline goes on after an error. If the refused command is MULTI or SELECT, the following ones would do something else
 // than was meant. So a failure that may pass by itself ends the connection.
 void session::identify() {
@@ -53,6 +61,8 @@ void session::identify() {
 }
 
 void session::log_in(const std::string& user, const shared_bytes& password, std::function<void()> then) {
+  // Its subscriptions are judged by the rights of the user who has made them.
+  if (is_subscribed_) return answer(failure("ERR a subscriber cannot log in again; unsubscribe first"));
   if (front_.settings().certs.empty()) {
     if (user == "default") return then();
     return answer(failure("WRONGPASS this node is open and checks no logins; leave out the user, or secure the cluster"));
@@ -95,6 +105,8 @@ void session::serve_hello() {
     else if (const auto wrong = check_label(words()[place + 1]))
       return answer(*wrong);
   }
+  // Its waiting messages are encoded already.
+  if (is_subscribed_ && version != 3) return answer(failure("ERR a subscriber cannot change its protocol; unsubscribe first"));
   const auto greet = [this, version] {
     is_resp3_ = version == 3;
     answer({.kind = reply_kind::map,
@@ -143,6 +155,18 @@ void session::serve_readonly() { answer(failure("ERR This instance has cluster s
 void session::serve_quit() {
   answer(ok());
   end({});
+}
+
+void session::serve_reset() {
+  stop_listening();
+  multi_.reset();
+  forget_watched();
+  database_ = 0;
+  is_resp3_ = has_sent_password_ = false;
+  by_.reset();
+  login_.reset();
+  guarded_.reset();
+  answer(status("RESET"));
 }
 
 }  // namespace kahuna::web::redis

@@ -15,7 +15,6 @@ namespace {
 // Each cursor costs a write, so a SCAN examines many keys, unless it has found as many as its COUNT.
 constexpr std::int64_t examined_min = 1'000, examined_max = 10'000;
 constexpr std::chrono::minutes cursor_lifetime{5};
-constexpr std::size_t wildcard_bytes_max = 256;
 // KEYS reads a durable database a second time rather than hold more names than this.
 constexpr std::size_t held_names_bytes_max = 4 << 20;
 
@@ -64,19 +63,17 @@ std::string session::cursor_key(std::uint64_t cursor) const {
 }
 
 // A cursor holds the name of a key, so no user gets a right on cursors. The node stores them for its users.
-void session::find_cursor_keeper(std::function<void(const principal_pointer&)> then) {
+void session::act_as_node(std::function<void(const principal_pointer&)> then) {
   if (!by_->login) return then(by_);
   front_.act_as_node(await<result<principal_pointer>>([this, then = std::move(then)](const result<principal_pointer>& node) {
-    node ? then(*node) : fail({errc::unavailable, "the cursor cannot be stored or read now; retry: " + node.error().message});
+    node ? then(*node) : fail({errc::unavailable, "this node cannot use its own keys now; retry: " + node.error().message});
   }));
 }
 
 void session::begin_scan(const std::shared_ptr<scan>& walk) {
   const auto pattern = walk->filter.pattern.view();
-  const auto literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
-  if (pattern.size() - literal.size() > wildcard_bytes_max)
-    return answer(failure("ERR a pattern has at most " + std::to_string(wildcard_bytes_max) +
-                          " bytes from its first wildcard on; use a shorter one"));
+  const auto literal = literal_start(pattern);
+  if (const auto wrong = why_too_wild(pattern)) return answer(*wrong);
   if (check_key(database_, literal)) return end_scan(walk, 0);
   walk->filter.prefix_bytes = stored_key(database_, "").size();
   walk->filter.hidden = hidden_prefix(database_);
@@ -135,7 +132,7 @@ void session::collect(const std::shared_ptr<scan>& walk) {
   }
   if (!is_held) return fail(no_memory_left());
   if (pass == scan_pass::hold_keys || (walk->to_examine > 0 && walk->count < walk->count_max)) return continue_scan(walk);
-  find_cursor_keeper([this, walk, cursor = new_cursor()](const principal_pointer& keeper) {
+  act_as_node([this, walk, cursor = new_cursor()](const principal_pointer& keeper) {
     store_own(keeper, {.key = cursor_key(cursor), .value = walk->position, .expires = cursor_lifetime},
               [this, walk, cursor] { end_scan(walk, cursor); });
   });
@@ -188,7 +185,7 @@ void session::serve_scan() {
     }
   }
   if (cursor == 0) return begin_scan(walk);
-  find_cursor_keeper([this, walk, invalid, key = cursor_key(*cursor)](const principal_pointer& keeper) {
+  act_as_node([this, walk, invalid, key = cursor_key(*cursor)](const principal_pointer& keeper) {
     load_own(keeper, {key}, [this, walk, invalid](const result<kv::get_response>& found) {
       if (!found) return fail(found.error());
       if (!found->is_found) return answer(invalid());

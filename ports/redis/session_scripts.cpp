@@ -1,6 +1,7 @@
 // The connections of a pool may reach different nodes, so SCRIPT LOAD stores its text in the cluster.
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <chrono>
@@ -21,6 +22,17 @@ std::string sha1_of(const shared_bytes& text) {
   std::string digest;
   for (const auto byte : bytes) digest += {hex_digits[byte >> 4], hex_digits[byte & 15]};
   return digest;
+}
+
+// Whether PUBLISH is in the script's text in quotes, or among its arguments. A mistake costs the step one needless key.
+bool seems_to_publish(const std::vector<shared_bytes>& words) {
+  constexpr std::string_view name = "publish";
+  const auto text = words[1].view();
+  for (std::size_t place = 0; place + name.size() + 1 < text.size(); ++place)
+    if (const char c = text[place]; (c == '"' || c == '\'') && text[place + name.size() + 1] == c &&
+                                    is_word(words[1].share(text.substr(place + 1, name.size())), name))
+      return true;
+  return std::ranges::any_of(words, [&](const auto& word) { return is_word(word, name); });
 }
 
 }  // namespace
@@ -53,10 +65,17 @@ void session::find_script(const shared_bytes& given, std::function<void(std::opt
   });
 }
 
+void session::serve_known_script() {
+  const bool may_publish = seems_to_publish(words()) && front_.settings().level() >= format_level_of_channels &&
+                           rights_by(known_users()).may({access::right::write, access::range_kind::key, channel_key("")});
+  command_.words[0] = may_publish ? publishing_eval : "eval";
+  serve_data();
+}
+
 void session::serve_eval() {
   if (!port_.settings.is_lua_allowed) return refuse(failure(lua_is_off));
   if (const auto wrong = check_key_count(command_)) return answer_or_queue(*wrong);
-  learn_script(words()[1], [this](const std::string&) { serve_data(); });
+  learn_script(words()[1], [this](const std::string&) { serve_known_script(); });
 }
 
 void session::serve_evalsha() {
@@ -65,9 +84,8 @@ void session::serve_evalsha() {
     return answer_or_queue(*wrong);
   find_script(words()[1], [this](std::optional<shared_bytes> text) {
     if (!text) return answer_or_queue(failure("NOSCRIPT No matching script. Please use EVAL."));
-    command_.words[0] = "eval";
     command_.words[1] = std::move(*text);
-    serve_data();
+    serve_known_script();
   });
 }
 

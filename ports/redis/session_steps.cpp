@@ -47,6 +47,7 @@ void session::send_step(kv::redis_step step, command_rows rows, step_done done) 
         if (ran && ran->are_replies_omitted)
           return ran->has_written ? end_unanswered() : send_step(std::move(step), std::move(rows), std::move(done));
         if (ran && !ran->has_written && !has_room_for(kv::bytes_of(ran->replies))) ran = no_memory_left();
+        if (ran) count_receivers(step, rows, *ran);
         done(step, std::move(ran));
       });
   cluster().submit_redis(std::move(step), std::move(then));

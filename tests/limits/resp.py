@@ -76,7 +76,7 @@ class Connection:
                 raise ConnectionError("the server has closed the connection within a reply")
             assert data.endswith(b"\r\n"), data[-100:]
             return data[:-2] if kind == "$" else Typed(kind, data[:-2])
-        if kind in "*%~":
+        if kind in "*%~>":
             items = [self.read() for _ in range(int(rest) * (2 if kind == "%" else 1))]
             return items if kind == "*" else Typed(kind, items)
         assert kind in "+_#,(", line

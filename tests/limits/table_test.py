@@ -103,6 +103,8 @@ REFUSALS = {
     "Names of watched keys": ["1 MiB of names"],
     "Reply to a command or `EXEC`": ["at most 2097152 bytes"],
     "Pattern": ["at most 256 bytes"],
+    "Name of a channel": ["at most 1024 bytes"],
+    "Message": ["at most 1048576"],
     "Hash": ["at most 1048576"],
     "Fields of a hash": ["at most 10000 fields"],
     "Text of a Lua script": ["at most 16384"],
@@ -578,6 +580,8 @@ simple_case("Watched keys", "10,000", 10_000, lambda caller, count: caller.ask("
 simple_case("Names of watched keys", "1 MiB", 256, lambda caller, count: caller.ask("WATCH", *redis_keys(count, 4096)))
 simple_case("Hash", "1 MiB", 0, lambda caller, is_above: caller.ask("HSET", "hash", is_above, bytes(2 * KIB) if is_above else LARGE))
 simple_case("Pattern", "256 bytes", 256, lambda caller, size: caller.ask("KEYS", "none" + "?" * size))
+simple_case("Name of a channel", "1,024 bytes", 1024, lambda caller, size: caller.ask("PUBLISH", "/" * size, "m"))
+simple_case("Message", "1 MiB", MIB - 14, lambda caller, size: caller.ask("PUBLISH", "c", bytes(size)))
 simple_case("Text of a Lua script", "16 KiB", 16 * KIB, lambda caller, size: caller.script("return 1".ljust(size)))
 simple_case("Keys of a Lua script", "256", 256, lambda caller, count: caller.script("return 1", *redis_keys(count)))
 simple_case("Steps of a Lua script", "1,000,000", 99, lambda caller, share: caller.script(f"for i = 1,{share * 10_000} do end"),

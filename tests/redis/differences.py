@@ -9,6 +9,8 @@ differences do not show on one connection:
 - The order of pairs and next can change from one call of a script to the next.
 - An unknown outcome closes the connection (faults_test.py).
 - KEYS, DBSIZE and FLUSHDB are not atomic.
+- PUBLISH counts only the subscribers at its own node (channels_test.py), and none in a script.
+- A message may come after the reply to a later PING (same_messages.py).
 
 Valkey 9 departs from Redis 7.0 in two ways that the random commands meet, and Kahuna follows Redis. In Valkey, MULTI or WATCH
 within a transaction aborts it, and GETEX checks its time before it looks for the key.
@@ -45,8 +47,8 @@ def succeeds(reply: object) -> bool:
 DIFFERENCES = [
     # Connections
     *(Difference("Only the commands of the manual exist.", [command], succeeds, ERR) for command in (
-        "LPUSH k v", "SADD k v", "ZADD k 1 v", "XADD k * f v", "BLPOP k 0.01", "PUBLISH c v", "SUBSCRIBE c", "APPEND k v", "HSTRLEN k f",
-        "FLUSHALL", "CONFIG GET save", "CLIENT TRACKING ON", "SCRIPT FLUSH")),
+        "LPUSH k v", "SADD k v", "ZADD k 1 v", "XADD k * f v", "BLPOP k 0.01", "SPUBLISH c v", "SSUBSCRIBE c", "APPEND k v",
+        "HSTRLEN k f", "FLUSHALL", "CONFIG GET save", "CLIENT TRACKING ON", "SCRIPT FLUSH")),
     Difference("CLIENT SETINFO exists, as in Redis 7.2.", ["CLIENT SETINFO LIB-NAME mine"], ERR, OK),
     Difference("The databases are 0 to 15 and 100 to 115.", ["SELECT 16"], OK, ERR),
     Difference("An inline command other than PING closes the connection.", [b"SET k v\r\n", "GET k"], b"v", CLOSED),
@@ -69,8 +71,12 @@ DIFFERENCES = [
     *(Difference("A transaction has no commands about a whole database, the connection or stored scripts.", ["MULTI", command, "EXEC"],
                  succeeds, EXECABORT)
       for command in ("SCAN 0", "KEYS *", "DBSIZE", "FLUSHDB", "SCRIPT LOAD return", "HELLO 2", "AUTH word", "CLIENT SETNAME mine",
-                      "INFO")),
+                      "INFO", "SUBSCRIBE c", "UNSUBSCRIBE", "PUBSUB NUMPAT")),
     Difference("A failed WATCH aborts the next transaction.", ["WATCH __kahuna:k", "MULTI", "EXEC"], [], EXECABORT),
+
+    # Channels
+    Difference("A subscriber keeps its protocol.", ["HELLO 3", "SUBSCRIBE c", "HELLO 2"], succeeds, ERR),
+    Difference("A script must name PUBLISH as a whole word.", [lua("return redis.call('pub' .. 'lish', 'c', 1)")], 0, ERR),
 
     # Scripts
     Difference("A script that fails changes nothing.", [lua("redis.call('set', KEYS[1], 'v') error('failed')", "k"), "GET k"], b"v", None),

@@ -80,6 +80,16 @@ class Libraries(WithCluster):
         self.passes("php", "laravel.php", "predis")
 
 
+class Broadcasts(WithCluster):
+    def broadcasts(self, *command: str) -> None:
+        urls = [f"redis://127.0.0.1:{node.redis_port}" for node in (self.leader, self.follower)]
+        self.assertEqual(self.start(*command, *urls).wait(PATIENCE_SECONDS), 0, self.output())
+
+    def test_socket_io_and_django_channels_reach_a_server_at_another_node(self) -> None:
+        self.broadcasts("node", "socket_io.cjs")
+        self.broadcasts(sys.executable, "django_channels.py")
+
+
 class Imitations(WithCluster):
     """The commands of libraries that neither Debian 12 nor npm has. The scripts are not theirs, but make the same calls."""
 

@@ -20,8 +20,10 @@ from servers import RealServer, debians_server, start_cluster
 from cluster import TEST_NODES
 from commands import Command, Generator, Round, command
 from resp import OK, QUEUED, Connection, Error, Typed
+from same_messages import compare_messages
 
 COMMANDS_OF_A_SEED = 1000
+ROUNDS_ON_CHANNELS = 50
 # Seeds of different lanes use different databases, so they can run at the same time.
 LANES = 8
 
@@ -154,6 +156,13 @@ def main() -> int:
         # Ephemeral keys end with an election, which a busy machine must not cause.
         nodes = [] if options.instead else stack.enter_context(start_cluster(options.nodes, are_elections_slow=True)).nodes
         lanes = pool.map(functools.partial(run_lane, options, [node.redis_port for node in nodes]), range(LANES))
+        # All databases share the channels, so these seeds run one after the other.
+        with RealServer(options.server) as real:
+            for seed in range(options.first, options.first + options.seeds) if nodes else []:
+                with contextlib.ExitStack() as opened:
+                    theirs = [opened.enter_context(real.connect()) for _ in range(3)]
+                    ours = [opened.enter_context(Connection(nodes[seed % len(nodes)].redis_port)) for _ in range(3)]
+                    compare_messages(seed, theirs, ours, ROUNDS_ON_CHANNELS)
         faults = [fault for node in nodes if (fault := node.fault())]
     counts = sum(lanes, collections.Counter())
     print(*faults, f"{counts['commands']} commands got the same replies; {counts['failed']} of {options.seeds} seeds failed", sep="\n")

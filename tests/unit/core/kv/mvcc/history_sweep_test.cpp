@@ -354,7 +354,7 @@ CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
   held.hold(500);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis"), 500u);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis#cursor:"), history_hold::nothing);
-  const routing::history_setting own{.rules = {{"redis#cursor:", 0, hour}}};
+  const routing::history_setting own{.rules = {{"redis#channel:", 0, hour}, {"redis#cursor:", 0, hour}}};
   CAF_CHECK(routing::with_internal_rules(own, 9) == own);
 }
 
