@@ -68,9 +68,9 @@ result<transaction> client::begin(transaction_options options) {
 result<timestamp> client::read_clock() { return read_clock_for(key_range{}); }
 
 result<timestamp> client::read_clock_for(const std::optional<key_range>& keys) {
-  return wait_for<result<timestamp>>([&](auto done) {
+  return implementation_->wait_for_read<result<timestamp>>(timeout_, [&](auto done) {
     if (auto why = implementation_->why_unusable()) return done(std::move(*why));
-    read_clocks(implementation_->channel(implementation_->choose_lane()), std::move(done), keys);
+    read_clocks(implementation_->channel(implementation_->choose_lane(), timeout_), std::move(done), keys);
   });
 }
 

@@ -5,9 +5,8 @@
 //      a watch "from now on" is confirmed like a read, to follow everything acknowledged.
 //   2. no open promise below the stamp of an answer writes in its range, or has read a key there that expired since.
 //   3. the list has all expiries in the watched range, also of versions older than the list.
-//   4. each request of a watch holds the history after its position, as a read of a past moment does. The program's own
-//   position
-//      is often older, since a port passes positions on only with changes and heartbeats.
+//   4. each request of a watch holds the history after its position, as a read of a past moment does. The program's
+//      own position is often older, since a port passes positions on only with changes and heartbeats.
 #pragma once
 
 #include "core/kv/coordination/watch_feed.hpp"
