@@ -322,13 +322,12 @@ result<access_report> client::change_access(access::access_command what) {
 
 void client::submit_access(access::access_command what, std::function<void(result<access_report>)> done) {
   if (auto why = implementation_->why_unusable()) return done(std::move(*why));
-  caf::anon_send(
-      implementation_->lanes.front().actor,
-      access_submission{std::move(what), timeout_,
-                        [done = surely_called(std::move(done))](result<messages::access_reply> reply) {
-                          if (!reply) return done(reply.error());
-                          done(access_report{std::move(reply->record), std::move(reply->not_reached), std::move(reply->uses)});
-                        }});
+  caf::anon_send(implementation_->lanes.front().actor,
+                 access_submission{
+                     std::move(what), timeout_, [done = surely_called(std::move(done))](result<messages::access_reply> reply) {
+                       if (!reply) return done(reply.error());
+                       done(access_report{std::move(reply->record), std::move(reply->not_reached), std::move(reply->uses)});
+                     }});
 }
 
 }  // namespace kahuna::client
