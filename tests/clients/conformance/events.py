@@ -102,33 +102,35 @@ class Events:
             await self._each(check)
 
     async def quiet_watch_loses_its_connection(self) -> None:
-        """The watched keys share a rule of history with a busy key, whose old revisions are removed meanwhile."""
+        """The watched keys share a rule of history with a busy key, which loses its old revisions meanwhile at a node without watches."""
 
-        async def ask(request: str) -> int:
+        async def ask(at: LoneNode, request: str) -> int:
             with contextlib.suppress(*BROKEN):
-                return (await exchange(node.http_port, f"{request} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode())).status
+                return (await exchange(at.http_port, f"{request} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode())).status
             return 0
 
         async def keep_busy(seconds: float) -> None:
             for _ in range(int(seconds * 10)):
-                await together(ask("PATCH /v1/keys/counters/busy?add=1"), asyncio.sleep(0.1))
+                await together(*(ask(at, "PATCH /v1/keys/counters/busy?add=1") for at in (node, unwatched)), asyncio.sleep(0.1))
 
         async def has_lost_history() -> bool:
             await keep_busy(1)
-            return await ask("GET /v1/keys/counters/busy?at=0") == 404
+            return await ask(unwatched, "GET /v1/keys/counters/busy?at=0") == 404
 
         async def begin(subject: Subject) -> None:
             client = await subject.connect([subject.address("127.0.0.1", *doors)])
             watches[subject] = await subject.watch(client, "counters/quiet/")
 
-        node, doors, watches = LoneNode(self._programs), free_ports(2), {}
+        node, unwatched, doors, watches = LoneNode(self._programs), LoneNode(self._programs), free_ports(2), {}
         async with contextlib.AsyncExitStack() as ending:
             targets = node.native_port, node.http_port
             relays = [await ending.enter_async_context(Relay(target).listening(door)) for target, door in zip(targets, doors)]
             # The first leader of a shared log keeps all history for minutes.
             advertised = "--advertise", f"127.0.0.1:{doors[0]}", "--http-advertise", f"127.0.0.1:{doors[1]}"
             await ending.enter_async_context(node.running("--logs", "own", *advertised))
-            await node.order("cluster set history counters/ 7d revisions 10")
+            await ending.enter_async_context(unwatched.running("--logs", "own"))
+            for one in node, unwatched:
+                await one.order("cluster set history counters/ 7d revisions 10")
             await self._each(begin)
             for value, seconds in ("soon", 0.0), ("late", QUIET_FOR):
                 if seconds:

@@ -15,6 +15,7 @@ from driver_process import Call, Driver
 from http_messages import BROKEN
 from nodes import PATIENCE, Violation
 from seed import eventually
+from sockets import files_of, inode_of
 
 
 def require(is_so: object, violation: str) -> None:
@@ -34,16 +35,6 @@ async def shell(*command: str, folder: Path | None = None) -> str:
     output, complaint = await running.communicate()
     require(running.returncode == 0, f"{' '.join(command)} has failed: {complaint.decode()}")
     return output.decode()
-
-
-def ports_used_by(process: int) -> set[int]:
-    """The local ports of its TCP connections."""
-    sockets = set()
-    for descriptor in Path(f"/proc/{process}/fd").iterdir():
-        with contextlib.suppress(OSError):
-            sockets.add(os.readlink(descriptor))
-    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    return {int(row[1].partition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in sockets}
 
 
 class Relay:
@@ -81,7 +72,8 @@ class Relay:
 
         def is_cut() -> bool:
             if self.cut_off is not None and self.cut_off not in is_from:
-                is_from[self.cut_off] = writer.get_extra_info("peername")[1] in ports_used_by(self.cut_off)
+                inode = inode_of(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
+                is_from[self.cut_off] = f"socket:[{inode}]" in files_of(self.cut_off)
                 self.withheld += is_from[self.cut_off]
             return self.cut_off is not None and is_from[self.cut_off]
 
