@@ -17,8 +17,8 @@ from kombu.exceptions import OperationalError
 
 import kahuna
 import secured_test
-from scripted_proxy import LOSE_ANSWER, Proxy, Request
-from support import PATIENCE, eventually, in_child, nodes
+from scripted_proxy import LOSE_ANSWER, Proxy, Request, always, refusal
+from support import PATIENCE, despite_standstills, eventually, in_child, nodes
 from tasks import make_app
 
 IS_FULL = bool(os.environ.get("KAHUNA_FULL"))
@@ -148,8 +148,33 @@ class Queues(Case):
         send(producer, "later", exchange=fanout)
         got = [get_all(producer, name) for name in ("orders", "all", "copy")]
         self.assertEqual(got, [["order.new"], ["order.new", "user.new"], ["any", "later"]])
-        self.assertEqual(size(producer, "temporary"), 1)
-        self.assertTrue(all(entry.expires for entry in self.db.list(bucket=f"{self.prefix}/queues/temporary")))
+        head_and_message = self.db.list(prefix=f"{self.prefix}/queues/temporary")
+        self.assertEqual([bool(entry.expires) for entry in head_and_message], [True, True])
+
+    def test_a_producer_need_not_declare_the_exchange(self):
+        connection = self.connect()
+        kombu.Queue("q", kombu.Exchange("t", "topic"), "order.*")(connection).declare()
+        kombu.Queue("q", kombu.Exchange("f", "fanout"))(connection).declare()
+        for exchange, key in ("t", "order.new"), ("t", "user.new"), ("f", "any"):
+            send(self.connect(), key, queue=key, exchange=exchange)
+        self.assertEqual(get_all(connection), ["order.new", "any"])
+
+    def test_a_worker_gets_no_commands_for_an_earlier_one_of_its_name(self):
+        with make_app(self.url()) as app:
+            earlier, later, mailbox = self.connect(), self.connect(), app.control.mailbox.get_queue("w@here")
+            consume(earlier, mailbox)
+            app.control.shutdown()
+            earlier.close()
+            messages = consume(later, mailbox)
+            app.control.enable_events()
+            self.assertEqual(receive(later, messages).payload["method"], "enable_events")
+
+    def test_a_purge_includes_the_messages_of_a_dead_consumer(self):
+        connection = self.connect()
+        send(connection, "poison")
+        connection.default_channel.basic_get("q")
+        self.db.delete(next(key for key in self.keys() if key.endswith("-alive")))
+        self.assertEqual((self.connect().default_channel.queue_purge("q"), self.keys()), (1, []))
 
     def test_a_forked_child_leaves_the_messages_of_its_parent_alone(self):
         connection = self.connect()
@@ -166,7 +191,7 @@ class Losses(Case):
         def lose_first_request(request):
             if request.target.startswith("/v1/script") or (request.method == "DELETE" and "taken-" in request.target):
                 parameters = json.loads(request.body)["parameters"] if request.body else {"message": request.target.partition("?")[0]}
-                step = parameters.get("message") or parameters.get("taken") or ("take", parameters["taken0"])
+                step = parameters.get("message") or parameters.get("old0") or ("take", parameters["taken0"])
                 return LOSE_ANSWER if lost.setdefault(step, request).identity["number"] == request.identity["number"] else None
 
         proxy, lost = self.proxy(), {}
@@ -206,6 +231,32 @@ class Losses(Case):
         again.ack()
         other.close()
         self.assertEqual(self.keys(), [])
+
+    def test_a_consumer_keeps_its_messages_while_the_disks_are_full(self):
+        proxy, producer = self.proxy(), self.connect()
+        connection = self.connect(proxy)
+        send(producer, "running")
+        messages = consume(connection)
+        running = receive(connection, messages)
+        proxy.rule = always(lambda request: request.target.startswith("/v1/script"), refusal(507, "read_only"))
+        with self.assertLogs("kahuna", "WARNING") as log:
+            send(producer, "next")
+            self.assertRaises(socket.timeout, connection.drain_events, timeout=1)
+            eventually(lambda: log.output)
+        running.ack()
+        proxy.heal()
+        receive(connection, messages).ack()
+        connection.close()
+        self.assertEqual(self.keys(), [])
+
+    def test_control_commands_work_again_after_one_was_cut_off(self):
+        proxy = self.proxy()
+        with make_app(self.url(proxy.address), discover=False, timeout=2, retry_timeout=0, session_ttl=3) as app:
+            proxy.rule = lambda request: proxy.end() if request.target.startswith("/v1/watch") else None
+            self.assertRaises((kahuna.KahunaError, OperationalError), app.control.ping, timeout=1)
+            eventually(lambda: not self.keys())
+            proxy.heal()
+            self.assertEqual(despite_standstills(lambda: app.control.ping(timeout=0.1)), [])
 
 
 class Costs(Case):
@@ -251,6 +302,20 @@ class Costs(Case):
         taken = json.loads(proxy.seen(lambda request: b"@taken0" in request.body)[0].body)["parameters"]
         self.assertEqual(len([name for name in taken if name.startswith("taken")]), 3)
 
+    def test_many_messages_return_in_few_requests_and_in_order(self):
+        proxy, producer = self.proxy(), self.connect()
+        bodies = [*range(70), *(letter * 750 * 1024 for letter in "abc")]
+        send(producer, *bodies[40:], priority=1)
+        send(producer, *bodies[:40])
+        connection = self.connect(proxy)
+        messages = consume(connection)
+        for _ in bodies:
+            receive(connection, messages)
+        connection.close()
+        self.assertEqual(size(producer), len(bodies))
+        self.assertTrue(get_all(producer) == bodies)
+        self.assertEqual(len(proxy.seen(lambda request: request.target.startswith("/v1/script") and b"@alive" not in request.body)), 5)
+
     if IS_FULL:
         def test_a_long_backlog_and_its_deleted_keys_cost_no_more(self):
             def seconds_of_nodes():
@@ -289,17 +354,51 @@ class Results(Case):
         self.assertEqual(self.keys(), [])
         self.assertRaisesRegex(Exception, "has not ended within", app.AsyncResult("t").get, timeout=0.1)
 
-    def test_a_part_of_a_chord_that_runs_again_counts_once(self):
-        app = make_app(self.url())
+    def test_the_state_retry_does_not_replace_the_result_of_a_quick_next_try(self):
+        def succeed_after_first_read(request):
+            if len(proxy.requests) == 2:
+                make_app(self.url()).backend.mark_as_done("t", 7)
+
+        proxy = self.proxy()
+        proxy.rule = succeed_after_first_read
+        app = make_app(self.url(proxy.address), discover=False, timeout=PATIENCE)
+        app.backend.mark_as_retry("t", ValueError())
+        self.assertEqual(app.AsyncResult("t").state, "SUCCESS")
+
+    def begin_chord(self, address=None, **settings):
+        app = make_app(self.url(address), discover=False)
+        self.addCleanup(app.close)
+        app.conf.update(settings)
         app.backend.apply_chord(("g", [app.AsyncResult("a"), app.AsyncResult("b")]), None)
         app.backend.set_chord_size("g", 2)
-        bodies = []
-        for part in "aabab":
-            app.backend.store_result(part, 1, "SUCCESS")
-            app.backend.on_chord_part_return(SimpleNamespace(id=part, group="g", chord=dict(app.signature("total"))), "SUCCESS", 1)
-            bodies.append(size(self.connect(), "celery"))
-        self.assertEqual(bodies, [0, 0, 1, 1, 1])
-        app.close()
+        return app
+
+    def end_part(self, app, part):
+        """Returns the number of times that the body has been sent."""
+        app.backend.store_result(part, 1, "SUCCESS")
+        body = dict(app.signature("total", task_id="body"))
+        app.backend.on_chord_part_return(SimpleNamespace(id=part, group="g", chord=body), "SUCCESS", 1)
+        return size(self.connect(), "celery")
+
+    def test_a_part_of_a_chord_that_runs_again_counts_once(self):
+        app = self.begin_chord()
+        self.assertEqual([self.end_part(app, part) for part in "aabab"], [0, 0, 1, 1, 1])
+        self.assertEqual(app.AsyncResult("body").state, "PENDING")
+
+    def test_reading_the_results_of_a_chord_may_take_long(self):
+        proxy = self.proxy()
+        app = self.begin_chord(proxy.address, result_chord_join_timeout=0.05)
+        self.end_part(app, "a")
+        proxy.rule = lambda request: time.sleep(0.1)
+        self.assertEqual(self.end_part(app, "b"), 1)
+
+    def test_a_chord_that_has_expired_fails(self):
+        app = self.begin_chord(result_expires=0.1)
+        eventually(lambda: not self.keys())
+        app.backend.expires = 600
+        with self.assertLogs("kahuna"):
+            self.assertEqual([self.end_part(app, part) for part in "ab"], [0, 0])
+        self.assertIn("raise result_expires", str(app.AsyncResult("body").result))
 
 
 class Secured(unittest.TestCase):

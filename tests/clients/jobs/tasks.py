@@ -16,6 +16,8 @@ def note(word):
 
 def hold(word):
     """Ends when the test has made a file of this name."""
+    with open(os.path.join(os.environ["JOBS_FOLDER"], f"{word}.pid"), "w") as file:
+        file.write(str(os.getpid()))
     note(word)
     while not os.path.exists(os.path.join(os.environ["JOBS_FOLDER"], word)):
         time.sleep(0.02)
@@ -52,7 +54,7 @@ def make_app(url, **options):
     for function in note, add, total, fail, blow_up:
         app.task(function, name=function.__name__, shared=False)
     app.task(note, name="note_late", acks_late=True, shared=False)
-    app.task(hold, name="hold", acks_late=True, shared=False)
+    app.task(hold, name="hold", acks_late=True, reject_on_worker_lost=True, shared=False)
     app.task(succeed_at_last, name="succeed_at_last", bind=True, shared=False)
     return app
 

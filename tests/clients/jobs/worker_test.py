@@ -87,12 +87,18 @@ class Features(unittest.TestCase):
         self.assertRaises(ValueError, chain(task("fail"), task("add", 4)).delay().get, timeout=PATIENCE)
         self.assertEqual(group(task("add", n, n) for n in range(3)).delay().get(timeout=PATIENCE), [0, 2, 4])
         self.assertEqual(chord([task("add", n, n) for n in range(5)], task("total")).delay().get(timeout=PATIENCE), 20)
+        self.assertEqual(chord(task("add", n, n) for n in range(9))(task("total")).get(timeout=PATIENCE), 72)
         inner = chord([task("add", 1, 1), task("add", 2, 2)], task("total"))
         self.assertEqual(chord([inner, task("add", 1, 2) | task("add", 4)], task("total")).delay().get(timeout=PATIENCE), 13)
         failing = chord([task("add", 1, 1), task("fail")], task("total")).delay()
         eventually(failing.ready, PATIENCE)
         self.assertIsInstance(failing.result, ChordError)
         self.assertIn("it has failed", str(failing.result))
+
+    def test_a_chord_waits_for_all_parts_beside_a_group_in_its_header(self):
+        task = self.task
+        inner, late = task("add", 1, 1) | group(task("add", 1), task("add", 2)), task("add", 4, 5).set(countdown=4)
+        self.assertEqual(chord([inner, late], task("add", [])).delay().get(timeout=PATIENCE), [[3, 4], 9])
 
     def test_control_commands_and_revocation(self):
         self.assertEqual(self.control.ping(["one@here"], timeout=PATIENCE), [{"one@here": {"ok": "pong"}}])
@@ -163,6 +169,19 @@ class Lives(unittest.TestCase):
         other.wait(PATIENCE)
         self.assertEqual(site.task("note", "after").delay().get(timeout=PATIENCE), "after")
         self.assertEqual(site.runs()["prefetched"], 1)
+
+    def test_the_task_of_a_killed_process_or_worker_runs_again(self):
+        site = self.site
+        held = site.task("hold", "held").delay()
+        site.task("note", "prefetched").delay()
+        worker = site.start("killed", "-c", "1", "--without-mingle", ttl=6)
+        eventually(lambda: site.runs() and site.waiting() == 0, PATIENCE)
+        os.kill(int((site.folder / "held.pid").read_text()), signal.SIGKILL)
+        eventually(lambda: site.runs() == {"held": 2, "prefetched": 1}, PATIENCE)
+        kill(worker)
+        site.start("killed", "-c", "1", "--without-mingle", ttl=6)
+        (site.folder / "held").touch()
+        self.assertEqual((held.get(timeout=PATIENCE), site.runs()), ("held", {"held": 3, "prefetched": 1}))
 
     def test_each_task_runs_once_while_nodes_are_killed(self):
         site, count, kills = self.site, 10_000 if IS_FULL else 150, 10 if IS_FULL else 2

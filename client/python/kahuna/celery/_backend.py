@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-import logging
 import threading
 from typing import Any, Callable, Sequence
 
-from celery import maybe_signature, states  # type: ignore[import]
+from celery import VERSION, maybe_signature, states  # type: ignore[import]
 from celery.backends.base import KeyValueStoreBackend  # type: ignore[import]
 from celery.exceptions import ChordError, ImproperlyConfigured, TimeoutError  # type: ignore[import]
-from celery.result import allow_join_result  # type: ignore[import]
+from celery.result import ResultSet, allow_join_result  # type: ignore[import]
 from kombu.exceptions import EncodeError  # type: ignore[import]
 from kombu.utils.url import url_to_parts  # type: ignore[import]
 
 from .. import Change, InvalidArgument, Watch
-from ._store import Store
+from ._store import Store, logger
 
-# So many results of the greatest default size fit into the reads of a transaction.
-READ_AT_ONCE_MAX = 50
-
-# A part of a chord keeps its place in the count, so a repeated request or task counts once. The result says whether the part is the last.
+# A part of a chord keeps its place in the count, so a repeated request or task counts once. The result says whether the part is the last,
+# or is the first to find that the chord has expired. The size is 0 while parts are still to be sent, and after the end.
 COUNT_PART = """STRICT
 LET place = GET @part
 IF place == null THEN
@@ -29,10 +26,10 @@ IF place == null THEN
   SET @part place EX @life
 END
 LET size = GET @size
-RETURN place == size
+RETURN size == null || place == size
 """
 
-logger = logging.getLogger("kahuna")
+_headers: dict[str, Sequence[Any]] = {}  # the results of the chords whose parts are being sent, by the id of their group
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -59,19 +56,13 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         entry = self._store.retry(lambda: self._db.get(self._key(key)))
         return entry.value if entry else None
 
-    def mget(self, keys: Sequence[str]) -> list[bytes | None]:
-        values: list[bytes | None] = []
-        for start in range(0, len(keys), READ_AT_ONCE_MAX):
-            names = [self._key(key) for key in keys[start:start + READ_AT_ONCE_MAX]]
-            values += [entry.value if entry else None for entry in self._store.retry(lambda: self._db.get_many(names))]
-        return values
-
     def _set_with_state(self, key: str, value: str | bytes, state: str) -> None:
         if state in states.READY_STATES:
             return self.set(key, value)
         # With this condition, a try that arrives late cannot replace the task's result by an earlier state.
         entry = self._store.retry(lambda: self._db.get(self._key(key)))
-        self.set(key, value, if_revision=entry.revision if entry else -1)
+        if not entry or self.decode(entry.value)["status"] != states.SUCCESS:
+            self.set(key, value, if_revision=entry.revision if entry else -1)
 
     def set(self, key: str, value: str | bytes, **condition: Any) -> None:
         try:
@@ -110,11 +101,16 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     # --- chords
 
     def apply_chord(self, header_result_args: Sequence[Any], body: Any, **_: Any) -> None:
-        self.app.GroupResult(*header_result_args).save(backend=self)
+        group_id, results = header_result_args
+        self.set(self.get_key_for_chord(group_id, ".size"), "0", if_absent=True)
+        # A header that is a generator must be read now to fix the ids of its parts. Celery 5.2, however, would then send only the first.
+        _headers[group_id] = [*iter(results)] if VERSION >= (5, 3) else results
 
     def set_chord_size(self, group_id: str, chord_size: int) -> None:
-        """Celery calls this before it sends the last part."""
-        self.set(self.get_key_for_chord(group_id, ".size"), str(chord_size))
+        """Celery calls this before it sends the last part. A worker calls it again with the size of a group within the header."""
+        if results := _headers.pop(group_id, None):
+            self.app.GroupResult(group_id, results).save(backend=self)
+            self.set(self.get_key_for_chord(group_id, ".size"), str(chord_size))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
         if not request.group:
@@ -131,7 +127,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
             if header is None:
                 raise LookupError("its group has expired; raise result_expires")
             with allow_join_result():
-                results = header.join(timeout=self.app.conf.result_chord_join_timeout, propagate=True)
+                results = self._join(header)
             body.delay(results)
         except Exception as error:
             logger.exception("the chord %s has failed", request.group)
@@ -139,5 +135,11 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
             failure.__cause__ = error
             self.chord_error_from_stack(body, failure)
         # If the last part runs again from here on, it no longer counts as the last, so the body is not sent again.
-        self.delete(self.get_key_for_chord(request.group, ".size"))
+        self.set(self.get_key_for_chord(request.group, ".size"), "0")
         self.delete_group(request.group)
+
+    def _join(self, result: Any) -> Any:
+        """Celery's join has one timeout for all results, which a large chord or a failover would exceed."""
+        if isinstance(result, ResultSet):
+            return [self._join(part) for part in result.results]
+        return result.get(timeout=self.app.conf.result_chord_join_timeout)

@@ -20,7 +20,7 @@ import json
 import secrets
 import time
 from dataclasses import dataclass
-from typing import Iterator, NamedTuple
+from typing import Iterable, Iterator, NamedTuple
 
 from .. import Entry, Lost, RolledBack
 from ._store import Store
@@ -41,17 +41,15 @@ FOR other IN from_json(head, 1) DO
 END
 """
 
-# A key keeps its revision when it is deleted. So the script recognizes a repetition even after a consumer has taken the message.
-INSERT = f"""
-SET @key message EX @life
-LET stored = GET @key
-IF rev(stored) > 0 THEN ROLLBACK END
-{READ_HEAD}
-IF first == null || @number < first THEN LET first = @number END
-SET @head to_json([size + 1, append(firsts, first)]) EX @life
+INSERT_ONE = """
+SET @key{0} message EX @life
+LET size = size + 1
+IF first == null || @number{0} < first THEN LET first = @number{0} END
 """
-PUT = f"STRICT LET message = @message {INSERT}"
-GIVE_BACK = f"STRICT LET message = GET @taken IF message == null THEN ROLLBACK END DELETE @taken {INSERT}"
+# A key keeps its revision when it is deleted. So the script recognizes a repetition even after a consumer has taken the message.
+PUT_ONE = "LET message = @message" + INSERT_ONE + "LET stored = GET @key{0} IF rev(stored) > 0 THEN ROLLBACK END\n"
+GIVE_BACK_ONE = "LET message = GET @old{0} IF message != null THEN DELETE @old{0}" + INSERT_ONE + "END\n"
+WRITE_HEAD = "IF first != null THEN SET @head to_json([size, append(firsts, first)]) EX @life END"
 
 BEGIN_TAKING = """
 LET is_alive = EXISTS @alive
@@ -88,8 +86,22 @@ def new_number(priority: int, is_returned: bool) -> str:
     return f"{2 * priority + (not is_returned):0{LANE_DIGITS}}{moment:020}{secrets.randbelow(10 ** 12):012}"
 
 
-def lane_of(taken: str) -> int:
-    return int(taken.rpartition("-")[2][:LANE_DIGITS])
+def lane_of(key: str) -> int:
+    return int(key.rpartition("/")[2].rpartition("-")[2][:LANE_DIGITS])
+
+
+def batches(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
+    """Each batch has messages of one lane, and fits into a script."""
+    for _, lane in itertools.groupby(entries, lambda entry: lane_of(entry.key)):
+        batch, size = [], 0
+        for entry in lane:
+            batch.append(entry)
+            size += len(entry.value)
+            if size > BATCH_BYTES or len(batch) == BATCH_MAX:
+                yield batch
+                batch, size = [], 0
+        if batch:
+            yield batch
 
 
 class Head(NamedTuple):
@@ -136,23 +148,19 @@ class Queue:
     def put(self, message: str, priority: int) -> None:
         """Retries through an outage."""
         number = new_number(priority, is_returned=False)
-        self.store.retry(lambda: self._insert(PUT, number, message=message))
+        self.store.retry(lambda: self._insert(PUT_ONE, [number], message=message))
 
     def finish(self, taken: str) -> None:
         self.store.db.delete(taken)
 
-    def give_back(self, taken: str) -> None:
-        self._insert(GIVE_BACK, new_number(lane_of(taken) // 2, is_returned=True), taken=taken)
+    def give_back(self, *taken: str) -> None:
+        """The messages have one priority."""
+        numbers = [new_number(lane_of(key) // 2, is_returned=True) for key in taken]
+        self._insert(GIVE_BACK_ONE, numbers, **{f"old{index}": key for index, key in enumerate(taken)})
 
     def peek(self, head: Head, count: int) -> list[Entry]:
         """Returns the first messages of the first lane."""
-        batch, size = [], 0
-        for entry in self._between(head.first[:-1], head.first[:LANE_DIGITS] + ":", min(count, BATCH_MAX)):
-            batch.append(entry)
-            size += len(entry.value)
-            if size > BATCH_BYTES:
-                break
-        return batch
+        return next(batches(self._between(head.first[:-1], head.first[:LANE_DIGITS] + ":", min(count, BATCH_MAX))), [])
 
     def take(self, owner: str, take_id: str, head: Head, batch: list[Entry]) -> list[Taken]:
         """Returns those messages of the batch that this try, or an earlier one with the same id, has taken."""
@@ -186,8 +194,8 @@ class Queue:
 
     def release(self, owner: str) -> None:
         """Gives back all messages of a consumer whose session has ended."""
-        for key in [entry.key for entry in self._between(f"taken-{owner}-", f"taken-{owner}.")]:
-            self.give_back(key)
+        for batch in batches(self._between(f"taken-{owner}-", f"taken-{owner}.")):
+            self.give_back(*(entry.key for entry in batch))
         self.store.db.delete(self._consumer_key(owner))
 
     def _consumer_key(self, owner: str) -> str:
@@ -196,9 +204,12 @@ class Queue:
     def _between(self, after: str, before: str, limit: int | None = None) -> Iterator[Entry]:
         return self.store.db.list(bucket=self.bucket, after=self.key(after), before=self.key(before), limit=limit)
 
-    def _insert(self, script: str, number: str, **source: str) -> None:
+    def _insert(self, step: str, numbers: list[str], **parameters: str) -> None:
+        script = "".join(["STRICT", READ_HEAD, *map(step.format, range(len(numbers))), WRITE_HEAD])
+        for index, number in enumerate(numbers):
+            parameters.update({f"key{index}": self.key(number), f"number{index}": number})
         with contextlib.suppress(RolledBack):
-            self.store.db.script(script, {**self._parameters(number), "key": self.key(number), "number": number, **source})
+            self.store.db.script(script, {**self._parameters(numbers[0]), **parameters})
 
     def _remove(self, beginning: str, step: str, head: Head, batch: list[Entry], **others: str) -> list[bool] | None:
         """An empty batch still advances the head, whose first message may have expired."""

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import logging
 import time
 from typing import Any, Callable, Iterable, Mapping, TypeVar
 from urllib.parse import quote, urlsplit
 
-from .. import Aborted, KahunaError, Overloaded, RequestTimeout, Unavailable, connect
+from .. import Aborted, KahunaError, Overloaded, ReadOnly, RequestTimeout, Unavailable, connect
 
 T = TypeVar("T")
 
-TRANSIENT = (Unavailable, Overloaded, RequestTimeout, Aborted)
+# Full disks count as an outage, because a worker that connected again would give up the tasks that it runs.
+TRANSIENT = (Unavailable, Overloaded, RequestTimeout, Aborted, ReadOnly)
 CLIENT_OPTIONS = ("password_file", "ca", "cert", "timeout", "discover")
 RETRY_PAUSE = 0.1
+
+logger = logging.getLogger("kahuna")
 
 
 def is_transient(error: KahunaError) -> bool:
@@ -40,11 +44,14 @@ class Store:
 
         Each try is a new request, and an earlier one may still be applied after it. The call must be harmless then.
         """
-        deadline = time.monotonic() + self._retry_timeout
+        deadline, has_warned = time.monotonic() + self._retry_timeout, False
         while True:
             try:
                 return call()
             except KahunaError as error:
                 if not is_transient(error) or not (is_wanted() if is_wanted else time.monotonic() < deadline):
                     raise
+                if not has_warned:
+                    logger.warning("a request has failed, and is repeated: %s", error)
+                    has_warned = True
             time.sleep(RETRY_PAUSE)

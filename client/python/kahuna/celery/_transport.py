@@ -11,6 +11,7 @@ import json
 import os
 import socket
 import time
+import uuid
 from collections import deque
 from typing import Any, Callable
 
@@ -18,10 +19,10 @@ from kombu.exceptions import OperationalError  # type: ignore[import]
 from kombu.transport import virtual  # type: ignore[import]
 from kombu.utils.json import dumps, loads  # type: ignore[import]
 
-from .. import KahunaError, Lost, ReadOnly
+from .. import KahunaError, Lost
 from ._consumer import Consumer, Window
 from ._queue import Queue, Taken
-from ._store import TRANSIENT, Store, is_transient
+from ._store import RETRY_PAUSE, TRANSIENT, Store, is_transient
 
 # Nobody deletes the temporary queue of a program that was killed, so its keys expire.
 TEMPORARY_LIFE_MS = 3_600_000
@@ -41,19 +42,21 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._owners: dict[str, Consumer] = {}  # by queue
         self._unacknowledged: dict[str, Consumer] = {}  # by delivery tag
         self._unsettled: deque[Callable[[], object]] = deque()  # the acknowledgements and returns that the cluster has not confirmed
-        self._temporary: set[str] = set()  # queues
+        self._temporary: dict[str, str] = {}  # the name under which each temporary queue is stored
 
     # --- queues and bindings
 
     def _new_queue(self, queue: str, auto_delete: bool = False, **_: Any) -> None:
         if auto_delete:
-            self._temporary.add(queue)
+            self.check()
+            self._temporary.setdefault(queue, queue)
 
     def _size(self, queue: str) -> int:
         head = self._store.retry(self._queue(queue).head)
         return head.size if head else 0
 
     def _purge(self, queue: str) -> int:
+        self._queue(queue).recover()
         return self._queue(queue).purge()
 
     def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
@@ -66,19 +69,24 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for tag in [tag for tag, owner in self._unacknowledged.items() if owner is consumer]:
                 self.basic_ack(tag)
             consumer.close()
-        self._purge(queue)
-        self._temporary.discard(queue)
+        self._queue(queue).purge()
+        self._temporary.pop(queue, None)
 
     def queue_bind(self, queue: str, exchange: str | None = None, routing_key: str = "", arguments: Any = None, **_: Any) -> None:
         """The binding of a temporary queue ends with this channel, so that the queue does not grow after its program has died."""
         exchange = exchange or "amq.direct"
         self.state.binding_declare(queue, exchange, routing_key, arguments)
-        row = self.typeof(exchange).prepare_bind(queue, exchange, routing_key, arguments)
-        key, value = self._binding_key(queue, exchange, routing_key), json.dumps([*row, self._queue(queue).life_ms])
+        kind = self.typeof(exchange)
+        if kind.type == "fanout" and queue in self._temporary and queue not in self._owners:
+            # Otherwise a worker would obey the commands that were left for an earlier one of its name, such as `shutdown`.
+            self._temporary[queue] = f"{queue}.{uuid.uuid4().hex}"
+        stored = self._queue(queue)
+        row = kind.prepare_bind(stored.name, exchange, routing_key, arguments)
+        key, value = self._binding_key(queue, exchange, routing_key), json.dumps([kind.type, stored.life_ms, *row])
         if queue in self._temporary:
             self._consumer(queue).keep(key, value)
         else:
-            self._store.retry(lambda: self._store.db.set(key, value, if_absent=True))
+            self._store.retry(lambda: self._store.db.set(key, value))
 
     def queue_unbind(self, queue: str, exchange: str | None = None, routing_key: str = "", arguments: Any = None, **_: Any) -> None:
         exchange = exchange or "amq.direct"
@@ -86,19 +94,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         key = self._binding_key(queue, exchange, routing_key)
         self._store.retry(lambda: self._store.db.delete(key))
 
-    def get_table(self, exchange: str) -> list[tuple[Any, ...]]:
-        return [tuple(binding[:3]) for binding in self._bindings(exchange)]
-
-    def _bindings(self, exchange: str) -> list[list[Any]]:
-        """Each has a routing key, a pattern, a queue, and the life of that queue's keys."""
-        return self._store.retry(lambda: [entry.json() for entry in self._store.db.list(bucket=self._store.name("bindings", exchange))])
-
     def _binding_key(self, queue: str, exchange: str, routing_key: str) -> str:
         owner = self._consumer(queue).owner if queue in self._temporary else ""
         return self._store.name("bindings", exchange, json.dumps([queue, routing_key or "", owner]))
 
     def _queue(self, name: str) -> Queue:
-        return Queue(self._store, name, TEMPORARY_LIFE_MS if name in self._temporary else 0)
+        return Queue(self._store, self._temporary.get(name, name), TEMPORARY_LIFE_MS if name in self._temporary else 0)
 
     def _consumer(self, queue: str) -> Consumer:
         if queue not in self._owners:
@@ -121,10 +122,13 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _route(self, exchange: str, routing_key: str) -> list[Queue]:
         if not exchange:
             return [self._queue(routing_key)]
-        bindings = self._bindings(exchange)
-        lives = {queue: life_ms for _key, _pattern, queue, life_ms in bindings}
-        names = self.typeof(exchange).lookup([binding[:3] for binding in bindings], exchange, routing_key, None)
-        return [Queue(self._store, name, lives[name]) for name in names]
+        bucket = self._store.name("bindings", exchange)
+        # The bindings name the kind of the exchange, because Celery does not declare it for a broadcast or a retry.
+        return [*{
+            Queue(self._store, name, life_ms)
+            for kind, life_ms, *row in self._store.retry(lambda: [entry.json() for entry in self._store.db.list(bucket=bucket)])
+            for name in self.exchange_types[kind].lookup([row], exchange, routing_key, None)
+        }]
 
     # --- consuming
 
@@ -169,19 +173,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         return message
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
-        tags = [*self._unacknowledged] if multiple and delivery_tag in self._unacknowledged else [delivery_tag]
-        for tag in tags[:tags.index(delivery_tag) + 1]:
-            self.basic_reject(tag, requeue=False)
+        self.basic_reject(delivery_tag, requeue=False)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if self.closed:
             raise Lost("the channel was closed, so the message has returned to its queue, and is delivered again")
         if consumer := self._unacknowledged.pop(delivery_tag, None):
-            self._settle(functools.partial(consumer.queue.give_back if requeue else consumer.queue.finish, delivery_tag))
-
-    def basic_recover(self, requeue: bool = False) -> None:
-        for tag in [*self._unacknowledged]:
-            self.basic_reject(tag, requeue=True)
+            queue = consumer.queue
+            self._settle(lambda: queue.give_back(delivery_tag) if requeue else queue.finish(delivery_tag))
 
     def _settle(self, write: Callable[[], object]) -> None:
         """Celery never repeats an acknowledgement. So one that meets an outage is kept, and check() repeats it."""
@@ -195,6 +194,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         except KahunaError as error:
             if not is_transient(error):
                 raise
+            time.sleep(RETRY_PAUSE)
             self._transport.bell().ring()
 
     def _settle_all(self) -> None:
@@ -212,8 +212,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def check(self) -> None:
         self._try_settling()
-        for consumer in [*self._owners.values()]:
-            consumer.check()
+        for queue, consumer in [*self._owners.items()]:
+            try:
+                consumer.check()
+            except Lost:
+                if queue in self._active_queues or consumer in self._unacknowledged.values():
+                    raise
+                # An interrupted control command has left it behind, and Celery goes on using the connection after any error.
+                self._owners.pop(queue).close()
 
     def close(self) -> None:
         if self._process != os.getpid():
@@ -264,7 +270,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     default_port = 4871
     driver_type = driver_name = "kahuna"
     implements = virtual.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(["direct", "topic", "fanout"]))
-    connection_errors = (*virtual.Transport.connection_errors, *TRANSIENT, Lost, ReadOnly)
+    connection_errors = (*virtual.Transport.connection_errors, *TRANSIENT, Lost)
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
