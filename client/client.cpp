@@ -64,6 +64,8 @@ client client::borrow(std::chrono::milliseconds timeout) const {
   return borrowed;
 }
 
+routing::hash_slices client::slices() const { return implementation_->lanes.front().found.slices; }
+
 result<kv::set_response> client::set(kv::set_request request) {
   return implementation_->call(timeout_, std::move(request));
 }

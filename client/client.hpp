@@ -31,6 +31,7 @@
 #include "core/base/errc.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/routing/hash_slices.hpp"
 #include "core/routing/membership_command.hpp"
 #include "messages/access_messages.hpp"
 
@@ -101,6 +102,9 @@ class client {
   // handle. Watches, the session and held locks outlast a call, so they keep client_options::timeout. The end of the new handle closes
   // nothing, and its calls are answered with `unavailable` once the client has ended.
   [[nodiscard]] client borrow(std::chrono::milliseconds timeout = {}) const;
+
+  // Says how keys are spread over the partitions, which never changes. It asks no node.
+  routing::hash_slices slices() const;
 
   result<kv::set_response> set(kv::set_request request);
   result<kv::get_response> get(kv::get_request request);

@@ -55,7 +55,7 @@ class change_writer {
         chain_(std::move(chain)),
         now_ms_(now_ms),
         signals_(signals),
-        writes_(connection, count_partitions(connection), etcd_revision_min(found.files()[chain_.back()].head),
+        writes_(connection, connection.slices().partitions, etcd_revision_min(found.files()[chain_.back()].head),
                 [&signals] { return signals.is_raised(); }) {}
 
   std::optional<error> write(std::vector<std::size_t> changes) {

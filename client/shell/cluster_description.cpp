@@ -76,7 +76,7 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   cluster_description found;
   auto& head = found.head;
   head.prefix = prefix;
-  head.partitions = count_partitions(connection);
+  head.partitions = connection.slices().partitions;
   const auto formed_at_ms = read_formation_ms(connection, prefix);
   // The refusal of a scan names the right that a backup needs, instead of that for one key.
   if (!formed_at_ms && formed_at_ms.error().code == errc::permission_denied)

@@ -11,8 +11,6 @@
 
 namespace kahuna::cli {
 
-std::uint32_t count_partitions(client::client& connection);
-
 // How a command reaches the partitions, and passes the time. A client converts to it; the simulation supplies its own
 // functions.
 struct mode_channel {

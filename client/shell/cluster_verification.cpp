@@ -31,7 +31,7 @@ class cluster_verification {
   explicit cluster_verification(client::client& connection) : connection_(connection) {}
 
   outcome run(const std::function<void(const std::string&)>& notice) {
-    const auto partitions = count_partitions(connection_);
+    const auto partitions = connection_.slices().partitions;
     for (std::uint32_t next = 0, told = partitions; next < partitions || !open_.empty();) {
       for (; next < partitions && open_.size() < partitions_verified_at_once; ++next)
         if (auto failure = begin(next)) return *failure;

@@ -8,12 +8,7 @@
 
 namespace kahuna::cli {
 
-std::uint32_t count_partitions(client::client& connection) {
-  // The client knows the partitions. Creating a watch without reading it sends nothing.
-  return static_cast<std::uint32_t>(connection.watch({.prefix = ""}).partitions().size());
-}
-
-mode_channel::mode_channel(client::client& connection) : partitions(count_partitions(connection)) {
+mode_channel::mode_channel(client::client& connection) : partitions(connection.slices().partitions) {
   send = [&connection](const kv::mode_request& asked) {
     return client::answer_of<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); });
   };

@@ -52,7 +52,7 @@ std::size_t user_bytes(const user& u) {
 bool is_bare(std::string_view name) {
   return !name.empty() && is_utf8(name) && std::all_of(name.begin(), name.end(), [](char c) {
     return static_cast<unsigned char>(c) > ' ' && c != '\x7f' &&
-           std::string_view("\"'`=,;\\").find(c) == std::string_view::npos;
+           std::string_view("\"'`=,;#\\").find(c) == std::string_view::npos;
   });
 }
 

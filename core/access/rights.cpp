@@ -108,6 +108,8 @@ namespace {
 // Allows the whole bucket of a key, since neighbouring keys are usually written too.
 grant grant_for(const need& wanted) {
   if (wanted == need_to_compact) return {right::write, wanted.kind, std::string(wanted.name)};
+  // All channels of the Redis port are in one bucket.
+  if (wanted.name.starts_with(routing::channel_bucket)) return {wanted.what, range_kind::prefix, std::string(wanted.name)};
   const auto slash = wanted.name.rfind('/');
   if (wanted.kind == range_kind::key && slash != std::string_view::npos)
     return {wanted.what, range_kind::prefix, std::string(wanted.name.substr(0, slash + 1))};

@@ -192,7 +192,9 @@ reply lua_script::call() {
                      ", which is not among its KEYS; pass every key there");
   if (row->layout == key_layout::channel) {
     if (!is_word(command_.words[0], publishing_eval))
-      return failure("ERR the script may not publish; write 'PUBLISH' in quotes, and grant its user write on all channels");
+      return failure(
+          "ERR the script may not publish; its text must contain the literal 'PUBLISH', and in a secured cluster "
+          "its user needs write on prefix 'redis#channel:/'");
     if (auto wrong = why_invalid(row, command)) return std::move(*wrong);
     row = &publish_of_script();
   }

@@ -214,9 +214,13 @@ void call::run_script(kv::script_step script, std::function<void(result<kv::scri
   cluster().submit_script(std::move(script), options_of_write(), here<result<kv::script_response>>(std::move(done)));
 }
 
-// Creating a watch without reading it sends nothing.
-partition_id call::partition_of(const std::string& key) { return cluster().watch({.key = key}).partitions().front(); }
-std::vector<partition_id> call::partitions() { return cluster().watch({.prefix = ""}).partitions(); }
+partition_id call::partition_of(const std::string& key) { return routing::partition_of_key(cluster().slices(), key); }
+
+std::vector<partition_id> call::partitions() {
+  std::vector<partition_id> all;
+  for (std::uint32_t number = 0; number < cluster().slices().partitions; ++number) all.push_back(partition_id{number});
+  return all;
+}
 
 // --- answers ------------------------------------------------------------------------------------------------------
 

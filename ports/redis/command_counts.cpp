@@ -85,9 +85,10 @@ failed_request command_counts::count_error(command_id command, std::string_view 
   auto& counts = commands_[static_cast<std::size_t>(command)];
   ++(is_rejected ? counts.rejected : counts.failed);
   const auto missing = kahuna::redis::unknown_command_in(text);
-  if (!missing) return {redis_door, {}, command_names[static_cast<std::size_t>(command)], *code};
+  if (!missing && !text.starts_with("ERR unknown subcommand"))
+    return {redis_door, {}, command_names[static_cast<std::size_t>(command)], *code};
   // The operator has to learn which command a script lacks.
-  if (!is_rejected) {
+  if (missing && !is_rejected) {
     command = id_of_command(*missing);
     ++commands_[static_cast<std::size_t>(command)].rejected;
   }

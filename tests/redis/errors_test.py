@@ -57,6 +57,8 @@ class Errors(unittest.TestCase):
         log = self.node.log.read_text()
         self.assertIn("answered with an error door=redis command=lpush reason=unimplemented total=1", log)
         self.assertNotIn("hidden", log + whole)
+        client.ask("CLIENT", "KILL", "a")
+        self.assertEqual(self.errors().get(("redis", "client", "unimplemented")), 1)
 
     def test_http_port(self) -> None:
         self.assertEqual([self.status_of(*request) for request in [

@@ -5,6 +5,7 @@
 
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/shell_language.hpp"
+#include "core/routing/internal_keys.hpp"
 
 namespace kahuna::cli {
 
@@ -55,6 +56,10 @@ std::string warning_of(const access_order& order) {
   const auto* given = std::get_if<access::give_rights>(&order.what);
   if (given == nullptr || given->grants.empty()) return {};
   const auto& range = given->grants.front();
+  if (const auto channels = std::string(routing::channel_bucket) + '/'; range.name.starts_with(channels))
+    return range.name.find('/', channels.size()) == std::string::npos
+               ? ""
+               : quote(range.name) + " covers no channel; write each / in a channel's name as %2F";
   if (range.kind != range_kind::prefix || range.name.ends_with('/') || range.name.ends_with(':')) return {};
   return "the prefix " + quote(range.name) + " covers " + quote(range.name + "0") + " too; for only the keys below it write " +
          quote(range.name + "/");

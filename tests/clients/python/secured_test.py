@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import unittest
+import urllib.request
 
 import kahuna
 import kahuna.aio
@@ -84,6 +85,22 @@ class Secured(unittest.TestCase):
         cls.folder, cls.shell, cls.own_address = folder, staticmethod(shell), f"https://{http}"
         cls.admin, cls.address = staticmethod(admin), f"https://{https}"
         cls.login = {"ca": f"{folder}/certs/ca/ca.crt", "user": "shop", "password": secret, "timeout": PATIENCE}
+
+    def test_a_session_within_its_rights_causes_no_denial(self):
+        def denials():
+            tls = ssl.create_default_context(cafile=self.login["ca"])
+            tls.load_cert_chain(f"{self.folder}/certs/admin/tls.crt", f"{self.folder}/certs/admin/tls.key")
+            with urllib.request.urlopen(f"{self.own_address}/metrics", context=tls) as page:
+                [line] = [line for line in page if line.startswith(b"kahuna_denials_total")]
+            return line
+
+        before = denials()
+        with kahuna.connect(self.address, **self.login) as db:
+            session = db.session(60)
+            db.set("shop/attached", "1", session=session)
+            session.end()
+            self.assertFalse(db.exists("shop/attached"))
+        self.assertEqual(denials(), before)
 
     def test_threads(self):
         with kahuna.connect(self.address, **self.login) as db:

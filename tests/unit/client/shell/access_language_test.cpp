@@ -135,6 +135,12 @@ CAF_TEST(a password in a command is refused and not repeated in the error) {
   CAF_CHECK(!asks_for_password("get user"));
 }
 
+CAF_TEST(a grant on channels gets a warning only for a slash that is not escaped) {
+  CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/socket.io' to ann")), "");
+  CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/' to ann")), "");
+  CAF_CHECK(warning_of(asked("grant read on prefix 'redis#channel:/room/' to ann")).find("%2F") != std::string::npos);
+}
+
 CAF_TEST(a grant on a prefix without a slash gets a warning) {
   CAF_CHECK(warning_of(asked("grant read on prefix team1 to ann")).find("team10") != std::string::npos);
   for (const auto* line : {"grant read on prefix team1/ to ann", "grant read on key team1 to ann",

@@ -116,6 +116,8 @@ CAF_TEST(a refusal names the user and the key and the grant that would allow it)
   CAF_CHECK_EQUAL(why(ann, kv::get_request{.key = "services/api"}), "");
   CAF_CHECK_EQUAL(why(ann, kv::set_request{.key = "services/api"}),
                   "ann may not write services/api: an administrator allows it by \"grant write on prefix services/ to ann\"");
+  CAF_CHECK(
+      why(ann, kv::set_request{.key = "redis#channel:/chat"}).ends_with("write on prefix 'redis#channel:/chat' to ann\""));
   CAF_CHECK_EQUAL(why(ann, kv::get_request{.key = "flag"}),
                   "ann may not read flag: an administrator allows it by \"grant read on key flag to ann\"");
   CAF_CHECK_EQUAL(why(ann, kv::get_by_bucket_request{.bucket = "config"}),
