@@ -146,7 +146,9 @@ std::optional<result<kv::redis_response>> evaluation::run(std::uint64_t& steps) 
     if (reply_bytes_ > bytes_max) made = too_large("return", bytes_max);
     if (keys_.written_bytes() > bytes_max) made = too_large("write", bytes_max);
     const bool is_repeatable = !keys_.has_changes() || receipt_frame_bytes + reply_bytes_ <= kept_bytes_max_;
-    if (step_.is_pipeline && !replies.empty() && (!made || !is_repeatable)) {
+    // A message that does not fit after the earlier ones of its channel may fit by itself.
+    const bool has_room = made && (row.layout != key_layout::channel || !made->starts_with('-'));
+    if (step_.is_pipeline && !replies.empty() && (!has_room || !is_repeatable)) {
       restore();
       break;
     }

@@ -93,11 +93,14 @@ bool invocation::erase(slot& key) const {
 void invocation::publish(std::string key) const {
   constexpr std::size_t bytes_per_step = 512;
   auto& written = keys_.at(kv::durability::persistent, std::move(key));
-  auto stored = stored_message(++keys_.published, words[1].view(), words[2].view());
-  if (written.is_set) stored.insert(0, written.value.view());
-  steps += stored.size() / bytes_per_step;
-  check_size(stored.size(), "what this command or transaction publishes to the channel");
-  store(written, std::move(stored));
+  const auto added = stored_message(++keys_.published, words[1].view(), words[2].view());
+  steps += added.size() / bytes_per_step;
+  check_size(written.written_bytes + added.size(), "what this command or transaction publishes to the channel");
+  auto next = written;
+  if (next.messages == nullptr) next.messages = std::make_shared<std::string>();
+  next.written_bytes = next.messages->erase(written.written_bytes).append(added).size();
+  next.is_live = next.is_set = true;
+  keys_.replace(written, std::move(next));
   expire(written, now_ms() + message_lifetime_ms);
 }
 

@@ -17,7 +17,10 @@ namespace kahuna::redis {
 
 struct slot {
   bool is_changed() const { return is_set || has_new_lifetime; }
-  shared_bytes stored() const { return hash != nullptr ? hash->stored() : value; }
+  shared_bytes stored() const {
+    if (messages != nullptr) return messages->substr(0, written_bytes);
+    return hash != nullptr ? hash->stored() : value;
+  }
 
   shared_bytes value{};                // as it is stored, but without the changes in `hash`
   std::shared_ptr<hash_value> hash{};  // not nullptr: the value is a hash that the step has parsed
@@ -27,6 +30,8 @@ struct slot {
   bool is_live = false;
   bool is_set = false;            // the step has given it a value, and may have deleted it afterwards
   bool has_new_lifetime = false;  // the step has deleted it, or has set or removed its expiry
+  // Not nullptr: the step publishes here. The bytes after `written_bytes` are those of a command that was taken back.
+  std::shared_ptr<std::string> messages{};
 };
 
 class key_space {

@@ -9,9 +9,14 @@ namespace {
 
 // Consecutive messages of a channel share a chunk of about this size, so that a subscriber costs one step for all of them.
 constexpr std::size_t run_bytes_max = 16 << 10;
-// Work is counted in subscriptions that are served, and patterns that are tried.
+// Work is counted in subscriptions that are served, patterns that are tried, and bytes that are encoded. No subscriber can read
+// within a slice, so its bytes must be far fewer than those that may wait.
 constexpr std::size_t slice_work_max = 20'000;
+constexpr std::size_t encoded_bytes_for_work = 64;
 constexpr std::size_t bytes_of_subscription = 256;
+
+// With the string itself, its count of references, and what the allocator adds to both. That is most of a short message.
+std::size_t memory_of_chunk(const std::string& bytes) { return bytes.capacity() + 96; }
 
 // With the name of the node, which has up to 20 digits.
 std::size_t bytes_of_count(const topic& of) { return count_prefix(of).size() + 20; }
@@ -31,6 +36,10 @@ std::string encoded_run(std::span<const message> run, const topic& by, bool is_r
   put_bulk(head, by.is_pattern ? "pmessage" : "message");
   if (by.is_pattern) put_bulk(head, by.name);
   put_bulk(head, run.front().channel.view());
+  constexpr std::size_t bulk_frame_bytes = 16;
+  std::size_t bytes = 0;
+  for (const auto& one : run) bytes += head.size() + one.payload.size() + bulk_frame_bytes;
+  out.reserve(bytes);
   for (const auto& one : run) {
     out += head;
     put_bulk(out, one.payload.view());
@@ -140,12 +149,12 @@ void subscriptions::remove(subscriber_id id) {
 // --- output -------------------------------------------------------------------------------------------------------
 
 subscriptions::chunk subscriptions::make_chunk(std::string bytes) {
-  waiting_bytes_ += bytes.size();
+  waiting_bytes_ += memory_of_chunk(bytes);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
 void subscriptions::release(chunk& held) {
-  if (held.use_count() == 1) waiting_bytes_ -= held->size();
+  if (held.use_count() == 1) waiting_bytes_ -= memory_of_chunk(*held);
   held.reset();
 }
 
@@ -225,7 +234,7 @@ std::size_t subscriptions::receivers(std::string_view channel) const {
   return count;
 }
 
-void subscriptions::send(std::span<const message> run, const topic_map::value_type& to) {
+std::size_t subscriptions::send(std::span<const message> run, const topic_map::value_type& to) {
   std::array<chunk, 2> by_protocol;
   for (const auto& [id, member] : to.second.members) {
     if (run.front().committed <= member.since) continue;
@@ -234,8 +243,13 @@ void subscriptions::send(std::span<const message> run, const topic_map::value_ty
     if (bytes == nullptr) bytes = make_chunk(encoded_run(run, to.first, is_resp3));
     append(*member.of, bytes);
   }
-  for (auto& bytes : by_protocol) release(bytes);
+  auto work = to.second.members.size();
+  for (auto& bytes : by_protocol) {
+    if (bytes != nullptr) work += bytes->size() / encoded_bytes_for_work;
+    release(bytes);
+  }
   if (waiting_bytes_ > waiting_bytes_max_) drop_slowest();
+  return work;
 }
 
 std::size_t subscriptions::deliver(std::span<const message> messages) {
@@ -251,10 +265,7 @@ std::size_t subscriptions::deliver(std::span<const message> messages) {
     std::size_t count = 0, bytes = 0;
     do bytes += sizeof(message) + first.channel.size() + messages[done + count++].payload.size();
     while (done + count < messages.size() && bytes < run_bytes_max && may_join(messages[done + count]));
-    for (const auto* found : topics) {
-      send(messages.subspan(done, count), *found);
-      work += found->second.members.size();
-    }
+    for (const auto* found : topics) work += send(messages.subspan(done, count), *found);
     done += count;
   }
   return done;

@@ -107,7 +107,8 @@ class subscriptions {
 
   std::vector<const topic_map::value_type*> matching(std::string_view channel) const;
   void end(subscriber& of, topic_map::iterator what);
-  void send(std::span<const message> run, const topic_map::value_type& to);
+  // Returns the work that it has taken.
+  std::size_t send(std::span<const message> run, const topic_map::value_type& to);
   chunk make_chunk(std::string bytes);
   void release(chunk& held);
   void append(subscriber& to, const chunk& bytes);
