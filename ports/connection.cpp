@@ -323,6 +323,7 @@ void connection::hear(std::optional<std::string_view> said) {
 void connection::talk() {
   while (!stream_.is_full()) {
     auto bytes = talk_->take_output();
+    stream_.set_buffering(!talk_->is_pushing());
     const bool has_output = !bytes.empty();
     if (has_output) {
       ++requests_;

@@ -43,6 +43,9 @@ class conversation {
   virtual void receive(std::string_view bytes) = 0;
   // Serves what has arrived, and returns the next bytes for the caller; empty: there are none now.
   virtual std::string take_output() = 0;
+  // Whether it has output that the caller has not asked for. One sender can then stall all such connections at once, so they
+  // take output only while the kernel has all the earlier.
+  virtual bool is_pushing() const = 0;
   virtual state now() const = 0;
   // Whether the caller is known, so that its connection may stay while it is idle.
   virtual bool may_idle() const = 0;

@@ -44,7 +44,9 @@ class socket_stream {
   // The memory of the pieces that are not sent completely.
   std::size_t held_bytes() const { return unsent_bytes_ + (unsent_.empty() ? 0 : unsent_.front().sent) + sealed_.size(); }
   // Whether further sending should wait.
-  bool is_full() const { return unsent_bytes_ >= full_bytes; }
+  bool is_full() const { return unsent_bytes_ >= (is_buffering_ ? full_bytes : 1); }
+  // False: any unsent byte makes it full.
+  void set_buffering(bool is_on) { is_buffering_ = is_on; }
   std::vector<std::function<void()>> take_callbacks() { return std::exchange(callbacks_, {}); }
 
   // Tells the other side that nothing follows. Requires that all bytes were sent.
@@ -68,6 +70,7 @@ class socket_stream {
 
   int socket_;
   bool is_muted_ = false;
+  bool is_buffering_ = true;
   std::unique_ptr<security::web_channel> tls_;
   std::deque<piece> unsent_;
   std::size_t unsent_bytes_ = 0;  // neither given to the kernel nor to TLS

@@ -71,6 +71,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   bool wants_bytes() const override;
   void receive(std::string_view bytes) override;
   std::string take_output() override;
+  bool is_pushing() const override { return is_subscribed_; }
   state now() const override;
   bool may_idle() const override { return by_ != nullptr || login_; }
   void dismiss() override { is_dismissed_ = true; }

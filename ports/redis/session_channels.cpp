@@ -8,7 +8,6 @@ namespace kahuna::web::redis {
 
 namespace {
 
-constexpr std::size_t message_portion_bytes = 48 << 10;
 constexpr std::string_view commands_of_subscribers[] = {"subscribe",    "psubscribe", "unsubscribe",
                                                         "punsubscribe", "quit",       "reset"};
 
@@ -17,8 +16,8 @@ constexpr std::string_view commands_of_subscribers[] = {"subscribe",    "psubscr
 bool session::take_messages() {
   if (listener_ == nullptr) return true;
   const auto before = out_.size();
-  const auto state =
-      port_.hub->use([&](subscriptions& table) { return table.take_output(number_, out_, message_portion_bytes); });
+  // This copy is all that the subscriber holds alone.
+  const auto state = port_.hub->use([&](subscriptions& table) { return table.take_output(number_, out_, small_bytes_max); });
   served_.bytes += out_.size() - before;
   // It sends no error, since clients expect none, and subscribe again only when a connection ends.
   if (state == subscriptions::output::dropped) end({});

@@ -19,6 +19,7 @@ from timing import ASSERTS_TIMES
 KILLS, MESSAGES = (10, 100_000) if os.environ.get("KAHUNA_FULL") else (1, 2_000)
 END = -2  # the number of the last message
 BUCKET = "redis#channel:"
+PORT_MEMORY = 'kahuna_request_memory_bytes{part="http"}'
 
 
 class WithNodes(unittest.TestCase):
@@ -160,6 +161,30 @@ class Nodes(WithNodes):
         received = [message[2] for message in deaf.read_until_closed()]
         self.assertLess(len(received), len(payloads))
         self.assertTrue(received == payloads[:len(received)])
+
+    def test_many_subscribers_that_do_not_read_share_their_waiting_messages(self) -> None:
+        node, count, payload = self.cluster.nodes[1], 200, b"x" * (900 * KIB)
+
+        def stalling() -> Connection:
+            """Short segments keep the buffer of the node's socket small too."""
+            made = socket.socket()
+            made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * KIB)
+            made.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, KIB)
+            made.settimeout(PATIENCE_SECONDS)
+            made.connect(("127.0.0.1", node.redis_port))
+            return self.enterContext(Connection(made))
+
+        deaf = [stalling() for _ in range(count)]
+        for client in deaf:
+            client.send([["SUBSCRIBE", "crowd"]])
+        self.assertEqual([client.read()[2] for client in deaf], [1] * count)
+        before = node.metric(PORT_MEMORY)
+        self.connect(node).ask("PUBLISH", "crowd", payload)
+        for client in deaf:
+            self.assertEqual(client.socket.recv(1, socket.MSG_PEEK), b"*")
+        # The table has the message once, and the watch counts its last page twice.
+        self.assertLess(node.metric(PORT_MEMORY) - before, 4 * len(payload) + count * 16 * KIB)
+        self.assertTrue(deaf[0].read()[2] == payload)
 
 
 class Rights(WithNodes):
