@@ -29,6 +29,8 @@ async function main() {
   // The adapter does not wait for its subscriptions. It makes the one that it counts after the pattern.
   while (await servers[0].io.of('/').adapter.serverCount() < 2);
   for (const { io } of servers) {
+    // The node refuses this message, which must not end the process.
+    io.to('nobody').emit('news', 'x'.repeat(1 << 20));
     const heard = Promise.all(servers.map(({ visitor }) => new Promise((resolve) => visitor.once('news', resolve))));
     io.to('lobby').emit('news', 'hello');
     assert.deepEqual(await heard, ['hello', 'hello']);
