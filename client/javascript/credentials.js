@@ -8,10 +8,10 @@ import { InvalidArgument } from './errors.js';
 // A file system may give the same time to two changes that are this many milliseconds apart.
 const timeResolution = 2000;
 
-/** The password is the first line. White space there is a part of a password, but not of a secret. @param {string} text */
+/** The password is the first line. White space there is a part of a password; around a secret it is ignored. @param {string} text */
 function passwordIn(text) {
-  const line = /^[^\r\n]+/.exec(text)?.[0];
-  return line && /^kahuna_[0-9a-f]{64}$/.test(line.trim()) ? line.trim() : line;
+  const secret = text.trimStart().split(/[\r\n]/, 1)[0].trimEnd();
+  return /^kahuna_[0-9a-f]{64}$/.test(secret) ? secret : /^[^\r\n]+/.exec(text)?.[0];
 }
 
 /** @param {string} text */

@@ -70,7 +70,7 @@ class Certificates:
 
 
 class Password:
-    """Is given, or is the first line of a file. White space there is a part of a password, but not of a secret."""
+    """Is given, or is the first line of a file. White space there is a part of a password; around a secret it is ignored."""
 
     def __init__(self, given: str | None, file: Path | None) -> None:
         self.paths = [] if file is None else [os.path.abspath(file)]
@@ -87,9 +87,11 @@ class Password:
         with open(self.paths[0], "rb") as file:
             content = file.read()
         text = content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+        if SECRET.fullmatch(secret := text.lstrip().partition("\n")[0].rstrip()):
+            return secret
         if not (line := text.partition("\n")[0].removesuffix("\r")):
             raise ValueError(f"{self.paths[0]} has no password; write it on the first line")
-        return line.strip() if SECRET.fullmatch(line.strip()) else line
+        return line
 
     def advice(self) -> str | None:
         """Names a likely cause if the password is refused."""
