@@ -15,7 +15,7 @@ import {
   InvalidArgument, KahunaError, Overloaded, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied,
 } from './errors.js';
 import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objectIn } from './exchange.js';
-import { Nodes } from './nodes.js';
+import { Nodes, patienceMin } from './nodes.js';
 import { isInBrowser, isInNode, platform } from './platform.js';
 import { Queue, depthOf } from './queue.js';
 import { Pauses, ignore, now, settled, sleep, until } from './timing.js';
@@ -159,7 +159,7 @@ export class Core {
     this.#transport ??= (this.#fetch ? undefined : here.transport?.()) ?? fetchTransport(this.#fetch, isInNode);
     if (watchesBegun) {
       const late = 'the call was not sent, because an earlier watch has not begun in time';
-      const error = () => new RequestTimeout(this.queue.explanation ? `${late}: ${this.queue.explanation}` : late);
+      const error = () => new Unavailable(this.queue.explanation ? `${late}: ${this.queue.explanation}` : late);
       const calledAt = now();
       await until(watchesBegun, signal, { ms: timeout, error });
       // As in a queue, a call with hardly any time left is not sent, since it would not learn why it fails.
@@ -197,7 +197,7 @@ export class Core {
       const triedAt = now();
       // A node that hangs must leave time for the next one. Even a single address may lead to several nodes.
       const waitLeft = Math.max(0, calledAt + waits - triedAt);
-      const share = waits > 0 ? waitLeft + this.timeout / 2 : Math.max(left / 2, 1000);
+      const share = waits > 0 ? waitLeft + this.timeout / 2 : Math.max(left / 2, patienceMin);
       const patience = Math.min(left, patienceMax, share);
       let isSent = false;
       let login = null;
@@ -225,6 +225,7 @@ export class Core {
           isBackground,
           signal,
         });
+        this.#nodes.endSilence(node);
         const { status, header } = received.reply;
         const isValue = request.form === 'value' && status === 200 && header('etag') !== null && header('kahuna-modified') !== null;
         const isBare = method === 'HEAD' || isValue || (request.form === 'lines' && status === 200);
@@ -256,9 +257,13 @@ export class Core {
         }
       } catch (error) {
         if (error instanceof Broken) isUnknown ||= isSent && error.isSent;
-        if (signal?.aborted) break;
+        if (signal?.aborted) {
+          this.#nodes.givenUp(node, triedAt + waitLeft, error instanceof Broken ? error.passOver : undefined);
+          break;
+        }
         if (!(error instanceof Broken || error instanceof KahunaError)) throw error;
-        why = error instanceof Broken ? new Unavailable(`${node.url}: ${error.message}`) : withApplied(error, 'no');
+        const place = error instanceof Broken && error.address ? `${node.url} (${error.address})` : node.url;
+        why = error instanceof Broken ? new Unavailable(`${place}: ${error.message}`) : withApplied(error, 'no');
       }
       // The token may have expired. A younger one than this call was refused for another reason, unless the cluster has moved.
       if (why instanceof Unauthenticated && this.#password && login && (login.at < calledAt || isOtherCluster)) {

@@ -85,6 +85,7 @@ export class RolledBack extends KahunaError {
 export class ResultOmitted extends KahunaError { static code = 'result_omitted'; }
 
 const mayHaveBeenApplied = '; the write may have been applied: read before you repeat it';
+const mayHaveBeenGranted = '; the lock may have been granted, in which case the client releases it in the background';
 const kindsOfScript = new Map([['invalid', InvalidScript], ['failed', ScriptFailed]]);
 const kinds = [InvalidArgument, Unauthenticated, PermissionDenied, Aborted, Lost, HistoryCollected, Overloaded, Unavailable,
   RequestTimeout, ReadOnly, DataCorrupted];
@@ -146,11 +147,18 @@ export const mayBeApplied = error => !(error instanceof KahunaError) || error.ap
  * @param {KahunaError} error @param {Applied} applied @returns {KahunaError}
  */
 export function withApplied(error, applied) {
+  if (applied === 'no' && error instanceof RequestTimeout) return unanswered(error.message.replace(mayHaveBeenApplied, ''), applied);
   if (error.applied === applied) return error;
   if (applied === 'unknown' && isPassing(error)) return unanswered(error.message, applied);
   const copy = new (/** @type {typeof KahunaError} */ (error.constructor))(error.message, applied, error.answer);
   if (refusals.has(error)) refusals.add(copy);
   return copy;
+}
+
+/** Returns the error as that of a call of lock(), after which a program has nothing to read. @param {unknown} error */
+export function rewordedForClaim(error) {
+  if (!(error instanceof RequestTimeout)) return error;
+  return new RequestTimeout(error.message.replace(mayHaveBeenApplied, mayHaveBeenGranted), error.applied, error.answer);
 }
 
 /** Returns the error as that of a call whose earlier writes were applied. @param {KahunaError} error @param {string} message */

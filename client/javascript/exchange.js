@@ -1,7 +1,7 @@
 // One try of a request: sends it within a time limit, and tells a node's answer from anything else.
 
 /** @import { Answer } from './answers.js' */
-/** @import { Outgoing, Reply, Transport } from './transport.js' */
+/** @import { Exchange, Outgoing, Reply, Transport } from './transport.js' */
 
 import { Unavailable, refusedOnTheWay } from './errors.js';
 import { after, clearTimeout, ignore, onAbort, settled } from './timing.js';
@@ -24,10 +24,12 @@ const decoder = new TextDecoder();
 
 /** A try has got no answer. */
 export class Broken extends Error {
-  /** @param {string} message @param {boolean} isSent */
-  constructor(message, isSent) {
+  /** @param {string} message @param {boolean} isSent @param {Exchange} [sending] */
+  constructor(message, isSent, sending) {
     super(message);
     this.isSent = isSent;
+    this.address = sending?.address;
+    this.passOver = sending?.passOver;
   }
 }
 
@@ -49,7 +51,7 @@ export function exchange(transport, outgoing, { patience, patienceIfSent = patie
       if (!isOver && !signal?.aborted) passOver();
       end();
       sending.abort();
-      reject(new Broken(reasonOf(why), sending.isSent));
+      reject(new Broken(reasonOf(why), sending.isSent, sending));
     };
     const giveUp = () => fail(sending.isLookingUp ? 'the name servers do not answer' : 'no answer in time');
     let timer = after(patience, () => {

@@ -12,7 +12,8 @@ import { Pauses, now, onAbort, until } from './timing.js';
 export const shortHeartbeat = 2000;
 const usualHeartbeat = 10_000;
 const lateBeginning = 'the watch has not begun in time, since its keys have no leader or the node does not answer';
-const beatsMissedMax = 2.5;
+// If a heartbeat is later than this, the feed has lost its node.
+const latenessMax = 3000;
 // A node may be cut off although the user is beyond its limit, and a feed with a position loses little by trying another.
 const heldBackMax = 300_000;
 
@@ -191,7 +192,7 @@ export class Feed {
   }
 
   get #silenceMax() {
-    return beatsMissedMax * (this.#wanted.heartbeat ?? usualHeartbeat);
+    return (this.#wanted.heartbeat ?? usualHeartbeat) + latenessMax;
   }
 
   /** The ms until a feed that has not begun fails. */

@@ -12,7 +12,7 @@ import { InvalidArgument, Lost, isLostAtNode, mayBeApplied } from './errors.js';
 import { writeKey } from './keys.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
-import { Pauses, ignore, instant, keepAlive, onAbort, until } from './timing.js';
+import { Pauses, ignore, instant, keepAlive, now, onAbort, until } from './timing.js';
 
 /** Sets a key in the client's session, and again in its successor after a loss. */
 class Keeper {
@@ -87,8 +87,9 @@ class Keeper {
 
   // A write that is under way is not cancelled, because the deletion needs its revision.
   async #set() {
+    const deadline = now() + this.#core.timeout;
     for (let isLast = false; ; isLast = true) {
-      const lease = await this.#own.current(this.stopped);
+      const lease = await this.#own.current(this.stopped, deadline);
       this.stopped.throwIfAborted();
       const from = instant();
       try {
@@ -96,8 +97,8 @@ class Keeper {
         this.#leave = lease.use();
         this.#lease = lease;
         const query = { session: lease.id };
-        this.#written = await writeKey(this.#core, { op: 'set', key: this.key, value: this.value, query, signal: this.#closed.signal },
-          { lane: 'holdings' });
+        const write = { key: this.key, value: this.value, query, timeout: deadline - now(), signal: this.#closed.signal };
+        this.#written = await writeKey(this.#core, { op: 'set', ...write }, { lane: 'holdings' });
         this.#isUncertain = false;
         return lease.attach(this.#written.part, from);
       } catch (error) {
@@ -124,14 +125,16 @@ class Keeper {
 
   /** Deletes the key unless another program has set it since. @param {Partial<Request>} how */
   async #delete(how) {
+    const deadline = now() + this.#core.timeout;
     await this.#setting.catch(ignore);
     if (!this.#written && !this.#isUncertain) return;
     // A key that has ended with its session may begin again at the same revision.
     const isKnown = !this.#isUncertain && (this.#lease?.left ?? 0) > 0;
-    const revision = isKnown ? this.#written?.revision : await this.#ownRevision(how);
+    const revision = isKnown ? this.#written?.revision : await this.#ownRevision({ ...how, timeout: deadline - now() });
     if (revision === undefined) return;
     const conditions = { cmprev: String(revision) };
-    await writeKey(this.#core, { op: 'delete', key: this.key, conditions, query: {} }, { ...how, numbers: lastingNumbers });
+    const timeout = deadline - now();
+    await writeKey(this.#core, { op: 'delete', key: this.key, conditions, query: {}, timeout }, { ...how, numbers: lastingNumbers });
   }
 
   /** Reads the key, and returns its revision if this program has written it. @param {Partial<Request>} how */

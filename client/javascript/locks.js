@@ -9,7 +9,7 @@
 import { jsonOf } from './answers.js';
 import { checkTime, optionsOf, pathOf, refuseUnknown, timeLeft } from './arguments.js';
 import { Cleanup } from './cleanup.js';
-import { Busy, InvalidArgument, Lost, isLostAtNode, isOutage, isPassing, mayBeApplied } from './errors.js';
+import { Busy, InvalidArgument, Lost, isLostAtNode, isOutage, isPassing, mayBeApplied, rewordedForClaim } from './errors.js';
 import { LockChecks, Standing } from './lock_checks.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
@@ -29,10 +29,10 @@ async function unlock(core, name, token, how) {
   return (await core.ask({ ...request, effect: 'write', numbers: lastingNumbers, ...how })).status === 'unlocked';
 }
 
-/** @param {Core} core @param {string} name @param {string | bigint} token @param {number} ex @param {AbortSignal} [signal] */
-async function relock(core, name, token, ex, signal) {
-  const request = { method: 'PATCH', path: pathOf('locks', name), query: { token, ex }, expected: ['relocked', 'not held'], signal };
-  return (await core.ask({ ...request, effect: 'write', numbers: lastingNumbers, lane: 'holdings' })).status === 'relocked';
+/** @param {Core} core @param {string} name @param {string | bigint} token @param {number} ex @param {Partial<Request>} how */
+async function relock(core, name, token, ex, how) {
+  const request = { method: 'PATCH', path: pathOf('locks', name), query: { token, ex }, expected: ['relocked', 'not held'] };
+  return (await core.ask({ ...request, effect: 'write', numbers: lastingNumbers, lane: 'holdings', ...how })).status === 'relocked';
 }
 
 /** @typedef {{ from: Instant, ms: number }} Span */
@@ -136,14 +136,15 @@ export class Held {
     const { signal, ...others } = optionsOf(options);
     refuseUnknown(others);
     const ms = /** @type {number} */ (timeLeft(expires ?? NaN, 'release() ends the lock'));
+    const deadline = now() + this.#core.timeout;
     // The last of several extensions decides, so they are sent one after the other.
-    const extended = this.#extending.then(() => this.#extend(ms, signal));
+    const extended = this.#extending.then(() => this.#extend(ms, deadline, signal));
     this.#extending = extended.catch(ignore);
     await until(extended, signal);
   }
 
-  /** @param {number} ms @param {AbortSignal} [signal] */
-  async #extend(ms, signal) {
+  /** @param {number} ms @param {number} deadline @param {AbortSignal} [signal] */
+  async #extend(ms, deadline, signal) {
     signal?.throwIfAborted();
     const span = { from: instant(), ms };
     const before = this.#spans;
@@ -153,7 +154,7 @@ export class Held {
     if (!this.#isOver) this.#look();
     let isHeld;
     try {
-      isHeld = await relock(this.#core, this.name, this.token, ms, signal);
+      isHeld = await relock(this.#core, this.name, this.token, ms, { timeout: deadline - now(), signal });
     } catch (error) {
       if (mayBeApplied(error)) this.#strays.push(span);
       else this.#spans = before;
@@ -244,17 +245,18 @@ class Claim {
 
   /**
    * Returns the granted lock. The time of the grant is unknown, so after a long wait the lock is renewed first.
-   * @param {Answer} answer @param {AbortSignal} signal
+   * @param {Answer} answer @param {number} timeout @param {AbortSignal} signal
    */
-  async hold({ token }, signal) {
+  async hold({ token }, timeout, signal) {
     const { lease } = this;
     const span = { from: this.#madeAt, ms: this.#query.ex ?? 0 };
     if (lease && lease.left < 0.4 * lease.ttl) {
       lease.over.throwIfAborted();
-      await lease.renew(false, signal);
+      const error = () => this.#core.queue.tooLate(`the session of the lock ${this.#name} was not renewed in time`);
+      await until(lease.renew(false, signal), undefined, { ms: timeout, error });
     } else if (!lease && elapsed(span.from) > Math.max(span.ms / 10, 100)) {
       const from = instant();
-      if (await relock(this.#core, this.#name, token, span.ms, signal)) span.from = from;
+      if (await relock(this.#core, this.#name, token, span.ms, { timeout, signal })) span.from = from;
       // A lock for a very short time could expire before each of its renewals.
       else if (span.ms >= 1000) throw new Lost(`the lock ${this.#name} expired before its grant arrived; take it again`);
     }
@@ -264,8 +266,12 @@ class Claim {
     return held;
   }
 
-  /** Makes sure that the claim is not granted without this program's knowledge. It goes on in the background after a second. */
-  async withdraw() {
+  /**
+   * Makes sure that the claim is not granted without this program's knowledge. It goes on in the background after a second, or at
+   * the call's deadline.
+   * @param {number} deadline
+   */
+  async withdraw(deadline) {
     if (!this.#isOpen) return this.#end();
     const neededUntil = now() + waitMax + (this.#query.ex ?? 0);
     const withdrawal = new Cleanup({
@@ -281,7 +287,7 @@ class Claim {
       isNeeded: () => (this.lease ? !this.lease.over.aborted : now() < neededUntil),
       whenOver: () => this.#end(),
     });
-    await settled(withdrawal.run(), withdrawalAwaitedMax);
+    await settled(withdrawal.run(), Math.min(withdrawalAwaitedMax, deadline - now()));
   }
 
   #end() {
@@ -302,6 +308,9 @@ export async function takeLock(core, own, name, options) {
   const given = session && query.ex === undefined ? leaseOf(session) : undefined;
   const calledAt = instant();
   const deadline = calledAt.at + checkTime('wait', wait ?? 0);
+  /** The deadline of the whole call, which follows that of its wait. */
+  let end = Infinity;
+  const timeoutNow = () => Math.min(timeout, end - now());
   const stop = new AbortController();
   /** @type {Claim | undefined} */
   let claim;
@@ -330,18 +339,19 @@ export async function takeLock(core, own, name, options) {
     let wasLostLate = false;
     for (;;) {
       try {
-        claim ??= new Claim(core, name, query.ex ? undefined : given ?? await own.current(stop.signal), calledAt, query);
+        claim ??= new Claim(core, name, query.ex ? undefined : given ?? await own.current(stop.signal, end), calledAt, query);
         claim.lease?.over.throwIfAborted();
         const askedAt = now();
         const left = deadline - askedAt;
-        const answer = await claim.ask(left, timeout, { lane: left > 0 ? null : wait > 0 ? 'holdings' : 'calls', signal: stop.signal });
+        const lane = left > 0 ? null : wait > 0 ? 'holdings' : 'calls';
+        const answer = await claim.ask(left, timeoutNow(), { lane, signal: stop.signal });
         wasAnswered = true;
-        if (answer.status === 'locked') return await claim.hold(answer, stop.signal);
+        if (answer.status === 'locked') return await claim.hold(answer, timeoutNow(), stop.signal);
         if (claim.isLast) throw new Busy(`the lock ${name} is held by another`, 'no', answer);
         pauses.reset();
         // An answer long before the end of the wait means that the cluster has given the claim up, as it would each retry.
         if (left > 2 * promptAnswerMax && now() - askedAt < promptAnswerMax) {
-          await claim.withdraw();
+          await claim.withdraw(end);
           claim = undefined;
           await sleep(promptAnswerMax, stop.signal);
         }
@@ -351,7 +361,7 @@ export async function takeLock(core, own, name, options) {
           if (isLostAtNode(error)) claim?.lease?.refused();
           if (given || wasLostLate) throw error;
           wasLostLate = now() >= deadline;
-          await claim?.withdraw();
+          await claim?.withdraw(end);
           claim = undefined;
         } else if (!(wasAnswered ? isOutage(error) : isPassing(error)) || now() >= deadline) {
           throw error;
@@ -363,11 +373,13 @@ export async function takeLock(core, own, name, options) {
 
   async function take() {
     const leave = await enter();
+    // The time that the program takes to make a burst of calls does not count.
+    end = Math.max(deadline, now()) + timeout;
     try {
       return await claimUntilGranted();
     } catch (error) {
-      await claim?.withdraw();
-      throw error;
+      await claim?.withdraw(end);
+      throw error === stop.signal.reason ? error : rewordedForClaim(error);
     } finally {
       leave();
     }

@@ -140,6 +140,9 @@ export class NodeTransport {
       get isLookingUp() {
         return isLookingUp;
       },
+      get address() {
+        return address;
+      },
       passOver() {
         if (address) addresses.passOver(address);
       },

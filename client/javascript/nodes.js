@@ -3,14 +3,18 @@
 // A learned address may lead to another cluster from here. It is verified before its first use, and again after each failure.
 
 import { InvalidArgument } from './errors.js';
+import { now } from './timing.js';
 
 const failedAddressesMax = 64;
+// A node gets this long for an answer before the next one is tried.
+export const patienceMin = 1000;
 
 /**
  * @typedef {object} Node
  * @property {string} url Without a slash at its end.
  * @property {boolean} isLearned
  * @property {Addresses} addresses
+ * @property {{ ms: number, countedUntil: number }} [silence] How long cancelled tries have waited since its last answer.
  * @property {Promise<boolean>} [verified] Whether a learned address belongs to the cluster.
  */
 
@@ -68,7 +72,26 @@ export class Nodes {
   /** Lets the next requests go to another node. @param {Node} node */
   passOver(node) {
     node.verified = undefined;
+    this.endSilence(node);
     if (this.first === node) this.#all.push(...this.#all.splice(0, 1));
+  }
+
+  /** Notes that the node has answered, or was passed over. @param {Node} node */
+  endSilence(node) {
+    node.silence = { ms: 0, countedUntil: now() };
+  }
+
+  /**
+   * Notes that a caller has cancelled a try whose answer was due since that time. Callers may always cancel before a try fails. So
+   * their waits add up until the node answers, and those that overlap count once.
+   * @param {Node} node @param {number} since @param {() => void} [passOverAddress]
+   */
+  givenUp(node, since, passOverAddress) {
+    const { ms = 0, countedUntil = since } = node.silence ?? {};
+    node.silence = { ms: ms + Math.max(now() - Math.max(since, countedUntil), 0), countedUntil: now() };
+    if (node.silence.ms < patienceMin) return;
+    passOverAddress?.();
+    this.passOver(node);
   }
 
   /**

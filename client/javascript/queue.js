@@ -44,6 +44,11 @@ export class Queue {
   #outage = null;
   #sweptAt = -Infinity;
 
+  /** Returns the error for a call whose time is over while it waits for other requests. @param {string} what */
+  tooLate(what) {
+    return new Unavailable(this.#outage ? `${what}: ${this.#outage.why}` : what);
+  }
+
   /** Notes that the cluster has served a request. */
   answered() {
     this.#answeredAt = now();

@@ -213,12 +213,13 @@ export class OwnSession {
     this.#core = core;
   }
 
-  /** @param {AbortSignal} signal */
-  async current(signal) {
+  /** @param {AbortSignal} signal @param {number} deadline */
+  async current(signal, deadline) {
+    const error = () => this.#core.queue.tooLate("the client's session was not ready in time");
     while (!this.#lease?.isUsable) {
       signal.throwIfAborted();
       this.#opening ??= this.#open().finally(() => { this.#opening = null; });
-      await until(this.#opening, signal);
+      await until(this.#opening, signal, { ms: deadline - now(), error });
     }
     return this.#lease;
   }

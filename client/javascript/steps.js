@@ -99,6 +99,11 @@ export class Steps {
     this.#idle = after(idleAfter, settings.whenIdle);
   }
 
+  /** The ms for the next request. A node's report that the transaction has expired comes shortly after the deadline. */
+  get #left() {
+    return Math.max(this.#settings.deadline - now(), 0) + this.#core.timeout / 10;
+  }
+
   /**
    * Queues a call behind the earlier ones.
    * @template T @param {() => { run: () => Promise<T>, signal?: AbortSignal }} prepare @returns {Promise<T>}
@@ -132,19 +137,17 @@ export class Steps {
   /** Sends one operation, and returns its result. Only the call whose turn it is may use it. @param {object} operation */
   async ask(operation) {
     this.#stop.signal.throwIfAborted();
-    const { timeout, locking, deadline, since } = this.#settings;
+    const { timeout, locking, since } = this.#settings;
     const isFirst = this.#state === undefined;
     const identity = isFirst ? lastingNumbers.begin({ at: now(), wall: since }) : undefined;
     const opening = isFirst ? { timeout: `${Math.ceil(timeout)}ms`, locking } : { transaction: this.#state };
-    const usual = this.#core.timeout;
     try {
       const answer = await this.#send({ operations: [operation], commit: false, ...opening }, {
         expected: ['open'],
         identity,
         // The refusal may be the step's answer, which each retry would get again. It is always safe to run the body again instead.
         notRetried: ['unavailable', 'overloaded'],
-        // The node's report that the transaction has expired comes shortly after the deadline.
-        timeout: Math.max(deadline - now() + Math.min(usual / 4, 1000), Math.min(usual, 1000)),
+        timeout: this.#left,
         // The first step is never cancelled, because the rollback needs its answer.
         signal: isFirst ? undefined : this.#stop.signal,
       });
@@ -178,7 +181,8 @@ export class Steps {
     if (this.#state === undefined) return;
     try {
       const request = { expected: ['committed'], numbers: lastingNumbers, notRetried: ['overloaded'] };
-      await this.#send({ transaction: this.#state, operations: [] }, { ...request, effect: 'write' });
+      const timeout = Math.min(this.#left, this.#core.timeout);
+      await this.#send({ transaction: this.#state, operations: [] }, { ...request, effect: 'write', timeout });
     } catch (error) {
       // A node answers "aborted" only after it has looked for the commit of an earlier try.
       if (error instanceof Aborted) throw withApplied(error, 'no');
@@ -200,7 +204,8 @@ export class Steps {
     const rolledBack = this.#tail.then(async () => {
       if (this.#state !== undefined) await this.#send({ transaction: this.#state, rollback: true }, { isBackground: true });
     });
-    const ms = Math.min(this.#core.timeout / 4, rollbackAwaitedMax);
+    const { timeout } = this.#core;
+    const ms = Math.min(timeout / 4, rollbackAwaitedMax, this.#settings.deadline + timeout / 10 - now());
     await settled(rolledBack, ms);
   }
 

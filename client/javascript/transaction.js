@@ -139,8 +139,9 @@ export async function runTransaction(core, body, { timeout = core.timeout, locki
         if (!mayRunAgain || now() >= deadline) throw error;
         // Without locks it might lose every time.
         if (error instanceof Aborted && locking === 'optimistic') settings.locking = 'pessimistic';
+        await pauses.take(deadline - now());
+        if (now() >= deadline) throw error;
       }
-      await pauses.take(deadline - now());
     }
   } finally {
     end();

@@ -23,6 +23,7 @@
  * @property {Promise<Reply>} reply
  * @property {boolean} isSent False only if the server has certainly received nothing.
  * @property {boolean} [isLookingUp] Whether it waits for the addresses of the host.
+ * @property {string} [address] The IP address that the host's name has led to.
  * @property {() => void} [passOver] Lets the next requests prefer the other IP addresses of the host.
  * @property {() => void} abort Closes the connection, unless the answer was read.
  */

@@ -54,10 +54,11 @@ class Call(Coroutine[Any, Any, T]):
 class Attempt:
     """The task or thread that waits for a call carries out all calls up to it, and the commit carries out the rest."""
 
-    def __init__(self, core: Core, options: Answer, timeout: float, since: int) -> None:
+    def __init__(self, core: Core, options: Answer, timeout: float, deadline: float, since: int) -> None:
         self.was_cancelled = False
         self._core, self._local, self._options, self._timeout, self._since = core, core.local, options, timeout, since
-        self._deadline = now() + timeout
+        self._deadline = deadline  # of all attempts
+        self._expires_at = now() + timeout  # at the cluster
         self._mutex = RLock()
         self._turn = Gate(core.transport)
         self._queue: deque[Call[Any]] = deque()
@@ -68,6 +69,11 @@ class Attempt:
         self._stop = Event()
         self._state: str | None = None  # the string for the next request
         self._first: tuple[Request, Identity] | None = None  # while it may have begun a transaction whose string is not known
+
+    @property
+    def _seconds(self) -> float:
+        """The time for the next request. A node's report that the transaction has expired comes shortly after the deadline."""
+        return max(self._deadline - now(), 0.0) + self._core.options.timeout / 10
 
     # --- calls
 
@@ -138,7 +144,7 @@ class Attempt:
             identity = Identity(self._local.lasting, self._since)
             self._first = request, identity
         try:
-            reply = await self._core.ask(request, max(self._core.options.timeout, self._deadline - now()), Lane.STEPS, identity, self._stop)
+            reply = await self._core.ask(request, self._seconds, Lane.STEPS, identity, self._stop)
         except errors.KahunaError as error:
             if isinstance(error, (errors.InvalidArgument, errors.DataCorrupted)) and error.applied == "no":
                 self._forget_first()
@@ -179,7 +185,7 @@ class Attempt:
         request.expects, request.is_over_if_overloaded = ("committed",), True
         identity = Identity(self._local.lasting, self._since)
         try:
-            await self._core.ask(request, None, Lane.STEPS, identity)
+            await self._core.ask(request, min(self._seconds, self._core.options.timeout), Lane.STEPS, identity)
         except errors.Aborted:
             self._state = None
             raise
@@ -196,10 +202,10 @@ class Attempt:
         self._stop.set()
         if self._state is None and not self._turn.inside and not (self._first and self._first[1].was_sent):
             return
-        until = max(now(), self._deadline) + min(self._timeout, 2.0)
+        until = max(now(), self._expires_at) + min(self._timeout, 2.0)
         cleanup = self._local.clean_up(self._ask_rollback, lambda: now() < until, self._forget_first)
         if not isinstance(cause, TRANSIENT):
-            await self._local.linger(cleanup, cause)
+            await self._local.linger(cleanup, cause, self._deadline + self._core.options.timeout / 10)
 
     async def _ask_rollback(self) -> None:
         await self._turn.enter()  # a step that was stopped has ended

@@ -11,7 +11,7 @@ from ._arguments import check_seconds
 from ._credentials import Password
 from ._http import Connection, Malformed, Response, encode_request
 from ._local import Home, Lane, Local, depth
-from ._nodes import Nodes, Options
+from ._nodes import PATIENCE_MIN, Nodes, Options
 from ._requests import Effect, Foreign, Identity, Reply, Request, answer_in, parse
 from ._transport import NEVER, Event, Pauses, Stopped, Transport, now
 
@@ -126,7 +126,7 @@ class Tries:
         self._applied = identity.applied if identity else "no"
         self._cluster = core.nodes.cluster  # that may have applied the request
         self._node = core.nodes.choose()
-        self._address = ""  # the IP address of the present try, once it has a connection
+        self._address = ""  # the IP address of the present try, once it is known
         self._why: errors.KahunaError | None = None  # the last try has failed
         self._explanation = ""  # the last one that a node has given
         self._is_sent = False  # of the present try
@@ -143,6 +143,7 @@ class Tries:
                 if self._explanation and left < min(seconds / 20, REFUSAL_MAX):
                     break  # the node would give up before it knows a reason
                 self._node, self._address, self._is_sent, self._login = self._nodes.choose(), "", False, None
+                due = now() + self._request.wait_left
                 try:
                     reply = await self._try(self._patience(left), deadline)
                     self.is_answered = True
@@ -160,8 +161,13 @@ class Tries:
                     if isinstance(refused, errors.RequestTimeout) and deadline - now() < seconds / 10:
                         break  # too little time for another try, whose error would tell less
                 except OSError as broken:
-                    if not self._stop.is_set:
+                    if self._stop.is_set:
+                        self._nodes.given_up(self._node, self._address, due)
+                    else:
                         self._take_break(broken)
+                except BaseException:
+                    self._nodes.given_up(self._node, self._address, due)
+                    raise
                 if self._request.effect is Effect.ONCE and self._applied == "unknown":
                     break
                 await pauses.take(deadline - now())
@@ -210,7 +216,8 @@ class Tries:
                 advice = "use an address that the node's certificate has, or add this one with kahuna-cli certs node"
             raise self._final(errors.Unauthenticated(f"{node.authority}: {broken.verify_message.rstrip('.')}; {advice}")) from broken
         self._doubt()
-        cause = f"{node.authority}: {str(broken) or type(broken).__name__}"
+        place = node.authority if self._address in ("", node.host) else f"{node.authority} ({self._address})"
+        cause = f"{place}: {str(broken) or type(broken).__name__}"
         self._home.last_failure = cause = f"{self._explanation}; then {cause}" if self._explanation else cause
         self._why = errors.unanswered(cause, self._applied)
         self._why.__cause__ = broken
@@ -221,7 +228,7 @@ class Tries:
         if self._request.waits_until is not None:
             return min(left, self._request.wait_left + self._core.options.timeout / 2)
         is_last = self._request.effect is Effect.ONCE
-        return min(left if is_last else max(left / 2, min(left, 1.0)), self._request.patience_max)
+        return min(left if is_last else max(left / 2, min(left, PATIENCE_MIN)), self._request.patience_max)
 
     def _doubt(self) -> None:
         if self._is_sent and self._request.effect is not Effect.NONE:
@@ -335,6 +342,7 @@ class Tries:
         """Connects to the first of the addresses that accepts."""
         node, (address, *others) = self._node, addresses
         while True:
+            self._address = address
             try:
                 stream = await self._core.transport.open(node.host, address, node.port, tls, deadline - now(), self._stop)
             except OSError as broken:
@@ -345,7 +353,6 @@ class Tries:
                     raise
                 address, *others = others
             else:
-                self._address = address
                 return Connection(stream, address, tls)
 
     async def _credentials(self, patience: float, deadline: float) -> dict[str, str]:

@@ -17,8 +17,8 @@ Lines = List[Answer]
 
 HEARTBEAT = 2.0  # if one is asked for
 USUAL_HEARTBEAT = 10.0
-# Nodes send something with each heartbeat, so after a longer silence the feed has lost its node.
-BEATS_MISSED_MAX = 2.5
+# Nodes send something with each heartbeat, so if one is later than this, the feed has lost its node.
+LATENESS_MAX = 3.0
 # A node that has only been waiting for this long may be cut off from the others. Since it may also be catching up, the next gets longer.
 WAITING_FIRST, WAITING_LAST = 2.0, 300.0
 
@@ -110,7 +110,7 @@ class Feed:
         request = Request("GET", "/v1/watch", KINDS, {**begin, **self._options}, repeated=self._things, read_ahead=0)
         seconds = min(self._core.options.timeout, max(deadline, self._throttle.excused_until) - now())
         if self.has_begun or self._throttle.is_limited:
-            request.patience_max = self._heartbeat * BEATS_MISSED_MAX
+            request.patience_max = self._heartbeat + LATENESS_MAX
         if self._throttle.is_limited:
             seconds = 2 * request.patience_max  # the answer begins only with the first heartbeat
         self._reply = await self._core.ask(request, seconds, Lane.WATCHES, stop=self.closed)
@@ -124,7 +124,7 @@ class Feed:
             raise Stopped
         was_drained, began = response.connection.is_idle(), now()
         deadline = min(deadline, self._waiting_since + self._waiting_max)
-        silent_at = began + self._heartbeat * BEATS_MISSED_MAX
+        silent_at = began + self._heartbeat + LATENESS_MAX
         while True:
             try:
                 await response.read_more(max(silent_at - now(), 0.001), max(deadline, self._throttle.excused_until))

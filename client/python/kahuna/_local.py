@@ -243,7 +243,7 @@ class Local:
                 return False
         return True
 
-    async def linger(self, cleanup: Event, cause: BaseException) -> None:
+    async def linger(self, cleanup: Event, cause: BaseException, deadline: float) -> None:
         """Gives a cleanup a moment, since the program may end as soon as it has seen the error. A cancelled call waits less."""
         if not isinstance(cause, GeneratorExit):
-            await self.wait_for_all({cleanup}, now() + (1.0 if isinstance(cause, Exception) else 0.2))
+            await self.wait_for_all({cleanup}, min(now() + (1.0 if isinstance(cause, Exception) else 0.2), deadline))

@@ -10,7 +10,7 @@ from ._lock_checks import LockChecks, Standing
 from ._own_session import OwnSession
 from ._requests import Effect, Identity, Parameters, Reply, Request
 from ._sessions import DEFAULT_TTL, SURE_SHARE, Ending, Farewell, Session
-from ._transport import FOREVER, NEVER, Event, Gate, Pauses, Stopped, now
+from ._transport import FOREVER, NEVER, Event, Gate, Pauses, Stopped, left_until, now
 
 WAIT_MAX = 50.0  # of one request
 # Each claim that waits at a node takes a connection. Further claims for the same lock wait in the client, and those for others poll.
@@ -60,17 +60,20 @@ class Held(Ending):
 
     async def extend(self, expires: Expiry) -> None:
         """Makes a lock taken with `expires` expire after this many seconds."""
-        expires = seconds_of(expires)
+        await self._extend(seconds_of(expires), now() + self._core.options.timeout)
+
+    async def _extend(self, expires: float, deadline: float) -> None:
         left = time_left(expires, "release() ends the lock")
         if self._is_released or not self._local.is_here:
             raise errors.Lost(f"the lock {self.name} was released, or is held by the parent process")
-        await self._turn.enter()
+        if not await self._turn.enter(lambda: deadline):
+            raise errors.Unavailable(f"an earlier extension of the lock {self.name} has not ended in time, so this one was not sent")
         try:
             sent = now()
             # The new time may be the shorter one, and may be in force even if no answer comes.
             self._sure_until = min(self._sure_until, sent + expires * SURE_SHARE)
             self._held_until = max(self._held_until, sent + expires)
-            reply = await self._core.write(self._request("PATCH", "relocked", {"ex": left}), lane=Lane.LOCKS)
+            reply = await self._core.write(self._request("PATCH", "relocked", {"ex": left}), left_until(deadline), Lane.LOCKS)
             if reply.status != "relocked":
                 self._is_released = True
                 self._over.set()
@@ -225,11 +228,11 @@ class Claimant:
         self._name, self._query, self._given = check_name(name), query, session
         self._expires = None if expires is None else seconds_of(expires)
         self._began = now()
-        self._deadline = FOREVER if wait is None else self._began + check_seconds(wait)
+        self._deadline = FOREVER if wait is None else self._began + check_seconds(wait)  # of the wait
+        self._end = self._deadline + own.core.options.timeout  # of the whole call
         self._home = own.local.home()
         self._pauses = Pauses(own.core.transport, self._stop)
         self._claim: Claim | None = None
-        self._has_failed = False  # in an outage, which has used a part of the timeout
 
     async def take(self) -> Held:
         line = self._home.line((self._name, id(self._given), self._query["shared"]), WAITING_FOR_ONE_MAX)
@@ -237,11 +240,15 @@ class Claimant:
         try:
             # At its deadline a call goes on without a place, to a last try that does not wait.
             is_in_line = await line.enter(lambda: self._deadline, self._stop)
+            await self._core.transport.pass_turn()  # the time that a burst of calls takes does not count, as in `Home.take_turn`
+            self._end = max(self._deadline, now()) + self._core.options.timeout
             return await self._insist()
         except BaseException as error:
             withdrawal = self._claim.withdraw() if self._claim and self._local.is_here else None
             if withdrawal and not isinstance(error, TRANSIENT):
-                await self._local.linger(withdrawal, error)
+                await self._local.linger(withdrawal, error, self._end)
+            if isinstance(error, errors.KahunaError):
+                errors.reword_for_claim(error)
             if isinstance(error, Stopped):
                 raise errors.Lost(f"the client was closed while it waited for the lock {self._name}") from None
             raise
@@ -249,7 +256,13 @@ class Claimant:
             if is_in_line:
                 line.leave()
 
+    @property
+    def _seconds(self) -> float:
+        """The timeout of the next request."""
+        return min(self._core.options.timeout, max(self._end - now(), 0.001))
+
     async def _insist(self) -> Held:
+        last_try = max(self._deadline, self._began + self._core.options.timeout * 0.9)
         while True:
             try:
                 if held := await self._try():
@@ -263,12 +276,11 @@ class Claimant:
                 if self._given:
                     raise
                 self._drop_claim()
-                await self._pauses.take()
+                await self._pauses.take(self._end - now())
             except TRANSIENT as error:
-                if now() >= max(self._deadline, self._began + self._core.options.timeout * 0.9):
+                if now() >= last_try:
                     raise errors.with_applied(error, self._claim.identity.applied if self._claim else "no")
-                self._has_failed = True
-                await self._pauses.take()
+                await self._pauses.take(last_try - now())
 
     async def _try(self) -> Held | None:
         claim = await self._present_claim()
@@ -281,9 +293,7 @@ class Claimant:
             finally:
                 connections.leave()
         else:
-            timeout = self._core.options.timeout
-            left = min(timeout, max(self._deadline + timeout - now(), timeout / 10)) if self._has_failed else timeout
-            reply = await claim.ask(0.0, left, Lane.CLAIMS, self._stop)
+            reply = await claim.ask(0.0, self._seconds, Lane.CLAIMS, self._stop)
         if reply.status == "locked":
             return await self._confirm(claim, reply)
         if wait <= 0:
@@ -305,7 +315,7 @@ class Claimant:
                     self._given.check()
                 claim.join(self._given)
             elif self._expires is None:
-                claim.join(await self._own.use(claim, self._stop))
+                claim.join(await self._own.use(claim, self._end, self._stop))
             self._claim = claim
         if self._claim.session and self._claim.session.is_over:
             self._claim.session.check()
@@ -318,9 +328,9 @@ class Claimant:
             held.hold_for(self._expires, claim.not_granted_before)
             # A very short time may be over whatever the client does.
             if now() - claim.not_granted_before > self._expires / 10 and self._expires >= 1.0:
-                await held.extend(self._expires)
+                await held._extend(self._expires, now() + self._seconds)
         elif claim.session and not claim.session.is_sure:
-            await claim.session.renew(min(self._core.options.timeout, claim.session.ttl / 2), self._stop)
+            await claim.session.renew(min(self._seconds, claim.session.ttl / 2), self._stop)
             if not claim.session.is_sure:
                 return None  # the next try finds out why
         if self._stop.is_set:

@@ -11,7 +11,7 @@ from typing import Callable, ItemsView, Iterator, KeysView, List, Mapping, TypeV
 
 from . import errors
 from ._core import Core
-from ._feed import BEATS_MISSED_MAX, HEARTBEAT, Feed
+from ._feed import HEARTBEAT, LATENESS_MAX, Feed
 from ._requests import Answer, Parameters
 from ._sessions import Ending
 from ._transport import FOREVER, Stopped, now
@@ -76,7 +76,7 @@ class Copy(Mapping[str, Entry]):
     def is_current(self) -> bool:
         """Whether a node has confirmed within the last few seconds that the copy is up to date."""
         self._resume()
-        return not self._feed.closed.is_set and now() < self._confirmed_at + HEARTBEAT * BEATS_MISSED_MAX
+        return not self._feed.closed.is_set and now() < self._confirmed_at + HEARTBEAT + LATENESS_MAX
 
     @property
     def age(self) -> float:

@@ -15,6 +15,7 @@ from ._transport import now
 NODES_KNOWN_FOR = 60.0
 LEARNING_PAUSE = 1.0  # after the known addresses have turned out to be wrong, or could not be learned
 REST = 5.0  # a learned address that could not be reached is not tried for this long
+PATIENCE_MIN = 1.0  # a node gets this long for an answer before the next one is tried
 
 
 @dataclass
@@ -74,6 +75,7 @@ class Nodes:
         self._order = random.sample(list(self._given), len(self._given))
         self._rests_until: dict[Endpoint, float] = {}
         self._addresses: dict[Endpoint, list[str]] = {}  # the IP addresses, in the order in which they are tried
+        self._silences: dict[Endpoint, tuple[float, float]] = {}  # the seconds that were waited in vain, and up to when they are counted
         self._learn_at = 0.0 if options.discover else float("inf")
 
     def is_learned(self, node: Endpoint) -> bool:
@@ -98,7 +100,20 @@ class Nodes:
 
     def pass_over(self, node: Endpoint, address: str) -> None:
         self.pass_over_address(node, address)
+        self._silences[node] = 0.0, now()
         self._order = sorted(self._order, key=lambda other: other == node)
+
+    def given_up(self, node: Endpoint, address: str, since: float) -> None:
+        """A caller has cancelled a try whose answer was due since that time.
+
+        Callers may always cancel before a try fails. So their waits add up until the node answers, and those that overlap count once.
+        """
+        seconds, counted_until = self._silences.get(node, (0.0, since))
+        seconds += max(now() - max(since, counted_until), 0.0)
+        if seconds >= PATIENCE_MIN:
+            self.pass_over(node, address or self.address_of(node))
+        else:
+            self._silences[node] = seconds, now()
 
     def rest(self, learned: Endpoint, address: str) -> None:
         self._rests_until[learned] = now() + REST
@@ -112,6 +127,7 @@ class Nodes:
         return self.cluster is not None and isinstance(cluster, str) and cluster.startswith(self.cluster)
 
     def heard(self, node: Endpoint, cluster: object) -> None:
+        self._silences[node] = 0.0, now()
         if not isinstance(cluster, str) or not cluster or cluster == self.cluster or self.is_learned(node):
             return
         if self.cluster is not None and not self.is_own(cluster):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import sys
 
 from . import errors
 from ._arguments import Condition
@@ -10,7 +11,7 @@ from ._core import Core
 from ._local import Lane
 from ._requests import Request
 from ._sessions import DEFAULT_TTL, Ending, Farewell, Session, open_session
-from ._transport import NEVER, Event, Gate, now
+from ._transport import NEVER, Event, Gate, left_until, now
 from .answers import Entry
 
 
@@ -24,18 +25,23 @@ class OwnSession:
         self._session: Session | None = None
         self._last_lost: Session | None = None
 
-    async def use(self, user: object, stop: Event = NEVER) -> Session:
+    async def use(self, user: object, deadline: float, stop: Event = NEVER) -> Session:
         """Returns a session that certainly lives. It is renewed until `user` calls its unuse()."""
         if (known := self._session) and known.is_sure and known.use(user):
             return known
         home = self.local.home()
         gate = home.gate("own session")
-        deadline = await home.take_turn(gate, self.core.options.timeout, now(), stop)
+        seconds = min(left_until(deadline), self.core.options.timeout)
+        deadline = now() + seconds
+        # A call with hardly any time left would not learn why it fails.
+        if not await gate.enter(lambda: deadline - seconds / 10, stop):
+            cause = f": {home.last_failure}" if home.last_failure else ""
+            raise errors.Unavailable(f"the client's session was not ready in time{cause}")
         try:
             while True:
                 known = self._session
                 if known is None or known.is_over:
-                    opened = await open_session(self.core, DEFAULT_TTL, self._keep_again, deadline - now(), stop)
+                    opened = await open_session(self.core, DEFAULT_TTL, self._keep_again, left_until(deadline), stop)
                     with self.local.mutex:
                         # Another event loop may have been faster. A session without a use need not be ended.
                         if self._session is known:
@@ -43,8 +49,9 @@ class OwnSession:
                 elif not known.is_sure:
                     # Only the cluster knows whether it lives. To give it up would end locks that may still be held.
                     with contextlib.suppress(errors.Lost):
-                        await known.renew(min(deadline - now(), DEFAULT_TTL / 2), stop)
+                        await known.renew(min(left_until(deadline), DEFAULT_TTL / 2), stop)
                 elif known.use(user):
+                    gate.admit(sys.maxsize)  # the others have nothing left to wait for
                     return known
         finally:
             gate.leave()
@@ -119,18 +126,21 @@ class Kept(Ending):
             self._farewell.run_in_background()
 
     async def restore(self, lane: Lane, is_forced: bool = False) -> None:
-        await self._turn.enter()
+        await self._core.transport.pass_turn()  # the time that a burst of calls takes does not count, as in `Home.take_turn`
+        deadline = now() + self._core.options.timeout
+        if not await self._turn.enter(lambda: deadline):
+            raise errors.Unavailable(f"an earlier write of the key {self.key} has not ended in time, so this one was not sent")
         try:
             if self in self._own.kept and (is_forced or self._revision is None or not self._is_in_session()):
                 try:
-                    await self._set(lane)
+                    await self._set(lane, deadline)
                 except errors.Lost:
-                    await self._set(lane)
+                    await self._set(lane, deadline)
         finally:
             self._turn.leave()
 
-    async def _set(self, lane: Lane) -> None:
-        session = await self._own.use(self)
+    async def _set(self, lane: Lane, deadline: float) -> None:
+        session = await self._own.use(self, deadline)
         is_first, before, value = session is not self._session, self._revision, self.value
         self._session, self._revision = session, None
         if self not in self._own.kept:
@@ -140,7 +150,7 @@ class Kept(Ending):
         request = self._request("PUT", ("set",))
         request.query["session"], request.body = session.id, value
         try:
-            reply = await session.carry(lambda: self._core.write(request, lane=lane))
+            reply = await session.carry(lambda: self._core.write(request, left_until(deadline), lane))
         except errors.KahunaError as error:
             if error.applied == "no":
                 self._revision = before
@@ -161,14 +171,15 @@ class Kept(Ending):
             if revision is None:
                 request = self._request("GET", ("found", "not found"))
                 request.head["Accept"] = "application/json"
-                found = (await self._core.ask(request, lane=lane)).answer
+                found = (await self._core.ask(request, left_until(deadline), lane)).answer
                 if not found.get("session") or Entry.of(found).value != self.value:
                     return
                 revision, value = found["revision"], self.value
             # The value is compared too, since a key that was forgotten begins at revision 0 again.
             condition = Condition(if_revision=revision, if_value=value)
             condition = condition if condition.fits_in_query else Condition(if_revision=revision)
-            await self._core.write(condition.put(self._request("DELETE", ("deleted", "not deleted", "not found"))), lane=lane)
+            deletion = condition.put(self._request("DELETE", ("deleted", "not deleted", "not found")))
+            await self._core.write(deletion, left_until(deadline), lane)
         finally:
             self._turn.leave()
 

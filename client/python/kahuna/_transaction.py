@@ -153,7 +153,7 @@ async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitab
     inner = depth.set(outer + 1)
     try:
         while True:
-            attempt = Attempt(core, options, timeout, since)
+            attempt = Attempt(core, options, timeout, deadline, since)
             try:
                 result = await body(AsyncTransaction(attempt))
                 await attempt.commit()
@@ -166,7 +166,9 @@ async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitab
                 is_retryable = isinstance(error, (errors.Aborted, *TRANSIENT)) and error.applied == "no"
                 if not is_retryable or attempt.was_cancelled or not local.is_here or now() >= deadline:
                     raise
-            await pauses.take()
+                await pauses.take(deadline - now())
+                if now() >= deadline:
+                    raise
     finally:
         with contextlib.suppress(ValueError):  # the garbage collector ends this coroutine, in another context
             depth.reset(inner)

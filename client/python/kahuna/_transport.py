@@ -28,6 +28,11 @@ def now() -> float:
     return time.monotonic() if _BOOT_TIME is None else time.clock_gettime(_BOOT_TIME)
 
 
+def left_until(deadline: float) -> float:
+    """The timeout for a request that is a part of a call with this deadline."""
+    return max(deadline - now(), 0.001)
+
+
 def is_readable(descriptor: int) -> bool:
     with _Selector() as selector:
         selector.register(descriptor, selectors.EVENT_READ)

@@ -169,6 +169,7 @@ _by_code = {
 _by_script: dict[str, type[KahunaError]] = {"invalid": InvalidScript, "failed": ScriptFailed}
 
 _MAY_BE_APPLIED = "; the write may have been applied: read before you repeat it"
+_MAY_BE_GRANTED = "; the lock may have been granted, in which case the client releases it in the background"
 
 
 def unanswered(message: str, applied: str) -> KahunaError:
@@ -185,10 +186,13 @@ def result_omitted(what: str, answer: Mapping[str, Any]) -> KahunaError:
 
 def with_applied(error: KahunaError, applied: str) -> KahunaError:
     """The error as that of a whole call, of which the failed request was only a part."""
-    if error.applied == applied:
+    kind = type(error)
+    if isinstance(error, RequestTimeout) and applied == "no":
+        kind = Unavailable  # a timeout means that the outcome is unknown
+    if error.applied == applied and kind is type(error):
         return error
     if applied == "no":
-        changed = type(error)(str(error).replace(_MAY_BE_APPLIED, ""), applied, error.answer)
+        changed = kind(str(error).replace(_MAY_BE_APPLIED, ""), applied, error.answer)
     elif isinstance(error, (Unavailable, Overloaded)):
         # Programs repeat a write after these two, since they mean that it was not applied.
         changed = RequestTimeout(str(error) + _MAY_BE_APPLIED, applied, error.answer)
@@ -196,6 +200,11 @@ def with_applied(error: KahunaError, applied: str) -> KahunaError:
         changed = type(error)(str(error) + _MAY_BE_APPLIED, applied, error.answer)
     changed.__cause__ = error.__cause__
     return changed
+
+
+def reword_for_claim(error: KahunaError) -> None:
+    """A program has nothing to read after a call of lock() has failed."""
+    error.args = (str(error).replace(_MAY_BE_APPLIED, _MAY_BE_GRANTED),)
 
 
 def partly_applied(error: KahunaError, message: str) -> KahunaError:

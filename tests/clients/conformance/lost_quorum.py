@@ -25,7 +25,8 @@ CALLS: list[tuple[str, dict[str, Any]]] = [
     ("list", {"prefix": "p"}),
     ("list", {"bucket": "b"}),
     ("keep", {"key": "kept", "value": "1"}),
-    ("transaction", {"locking": "pessimistic", "timeout_ms": int(CLIENT_TIMEOUT * 1000)}),
+    # Its requests get another tenth of the client's timeout.
+    ("transaction", {"locking": "pessimistic", "timeout_ms": int(CLIENT_TIMEOUT * 900)}),
     ("run_and_commit", {"steps": STEPS}),
     ("script", {"text": "SET k '1'", "parameters": {}}),
     # Some clients let the calls that follow a watch wait until it has begun.

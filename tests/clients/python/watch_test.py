@@ -147,7 +147,7 @@ class Watches(Case):
             used.append(tracemalloc.get_traced_memory()[0])
         self.assertLess(used[2] - used[0], 200_000)
 
-    @mock.patch("kahuna._feed.BEATS_MISSED_MAX", 100)
+    @mock.patch("kahuna._feed.LATENESS_MAX", 1000)
     def test_closing_ends_a_loop_in_another_thread(self):
         """Neither a heartbeat nor the lack of one wakes the loop."""
         db = self.proxied()

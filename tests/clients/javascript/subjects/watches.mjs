@@ -2,7 +2,7 @@
 
 import { all, assert, eventually, failure, freePort, gate, kahuna, range, sleep, take, timeLimit } from '../support.mjs';
 
-const { HistoryCollected, InvalidArgument, RequestTimeout, Unavailable } = kahuna;
+const { HistoryCollected, InvalidArgument, Unavailable } = kahuna;
 const watching = /^GET \/v1\/watch/;
 const told = (f, changes) => changes.map(change => `${change.kind} ${change.key.slice(f.prefix.length)}`.trim());
 const setAll = (f, names, value) => f.db.transaction(t => Promise.all(names.map(name => t.set(f.key(name), value))));
@@ -39,7 +39,7 @@ export async function failureAtTheStart(f) {
   await assert.rejects(db.mirror('a', { timeout: 300 }), Unavailable);
   // A watch that is collected ends, and holds back no call.
   const stuck = db.watch({ key: f.key('a') });
-  await assert.rejects(db.set(f.key('a'), '2', { timeout: 200 }), failure(RequestTimeout, 'no'));
+  await assert.rejects(db.set(f.key('a'), '2', { timeout: 200 }), failure(Unavailable, 'no'));
   await stuck.close();
 }
 
