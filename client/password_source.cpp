@@ -29,9 +29,10 @@ error wrong(const char* path, const char* what) {
 // White space is a part of a password, but not of a secret.
 std::optional<std::string> secret_on_first_line(std::string_view content) {
   const auto text = security::text_of_file(content);
-  auto line = text.view().substr(0, text.view().find('\n'));
+  auto line = text.view();
+  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r\n")));
+  line = line.substr(0, line.find('\n'));
   line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
-  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t")));
   return security::is_secret(line) ? std::optional(std::string(line)) : std::nullopt;
 }
 

@@ -56,8 +56,7 @@ class Events:
     async def white_space_in_a_password_file(self) -> None:
         async def check(subject: Subject) -> None:
             file, address = node.folder / subject.name, subject.address("127.0.0.1", node.native_port, node.http_port, "https")
-            after_empty_lines = [] if subject.is_native else [f"\r\n\n {secret}\n"]
-            for content in f"{secret}\n\n", f"{secret} \n", *after_empty_lines, "a password \n":
+            for content in f"{secret}\n\n", f"{secret} \n", f"\r\n\n {secret}\n", "a password \n":
                 file.write_text(content)
                 call = await subject.first_get(address, PATIENCE, **login, password_file=str(file))
                 is_right = not call.error if secret in content else call.error and "white space" in call.error["message"]

@@ -105,7 +105,8 @@ CAF_TEST(a password comes from a file or from the environment) {
   write(utf16);
   CAF_CHECK(password() == utf16);
   const auto secret = "kahuna_" + std::string(64, 'a');
-  for (const auto& content : {secret + "\n\n", secret + " \r\n", "\xef\xbb\xbf\t" + secret + "\na comment"}) {
+  for (const auto& content :
+       {secret + "\n\n", secret + " \r\n", "\r\n\n " + secret, "\xef\xbb\xbf\t" + secret + "\na comment"}) {
     write(content);
     CAF_CHECK_EQUAL(password(), secret);
   }
