@@ -80,8 +80,10 @@ watch_feed::early_answer persistent_feed::judge(const changes_request& asked) {
   // Locks end with their sessions.
   if (asked.kind != watched_kind::lock && !store_.has_all_expiries())
     return error{errc::unavailable, "expiries from before the upgrade are still being listed; retry"};
-  // A client may return with a position long after this request has moved past it.
-  if (asked.watch != 0) hold(asked, position_to_resume_from(asked, host_.last_stamp()));
+  // A client may return with a position long after this request has moved past it. A request whose position is lost holds
+  // nothing, or a program that keeps repeating it would stop the removal under the other rules of its keys.
+  if (asked.watch != 0 && (asked.after == timestamp{} || asked.after >= kept_after(asked)))
+    hold(asked, position_to_resume_from(asked, host_.last_stamp()));
   return std::nullopt;
 }
 

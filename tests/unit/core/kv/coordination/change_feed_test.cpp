@@ -717,6 +717,19 @@ CAF_TEST(the history after a position is kept when its watch has moved on or has
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "other/"), history_hold::nothing);
 }
 
+CAF_TEST(a watch whose position is lost holds no history) {
+  const auto lost = put("k", "1");
+  pass(60'000);
+  put("k", "2");
+  open_entry(0).batch->collected_below_ms = wall - 15'000;
+  apply();
+  held.take_time(now);
+  auto asked = range_of(watched_kind::prefix, "", lost);
+  asked.watch = 7;
+  CAF_CHECK(answer(ask_for(asked)).oldest != timestamp{});
+  CAF_CHECK_EQUAL(held.held_from_ms(), history_hold::nothing);
+}
+
 CAF_TEST(a watch of a lock is told its current holders) {
   const auto record = [](const std::string& note) {
     lock_record held;
