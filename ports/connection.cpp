@@ -202,7 +202,13 @@ bool connection::has_unread() const { return is_reading() && !stream_.is_full() 
 // Bytes that arrive at a closed socket reset the connection, and the caller may then lose the answers that it has not read.
 bool connection::is_busy() const {
   if (phase_ == phase::over) return false;
-  return waits_for_ == wait::none || waits_for_ == wait::room || (waits_for_ == wait::farewell && !is_quiet());
+  return waits_for_ == wait::none || waits_for_ == wait::room ||
+         (waits_for_ == wait::farewell && (!is_quiet() || is_delivering(clock::now())));
+}
+
+// Such a reset also makes this kernel drop the answers that it still has.
+bool connection::is_delivering(clock::time_point now) const {
+  return dismissed_at_ && now - *dismissed_at_ < keeper_.times().dismissal_max && stream_.has_undelivered();
 }
 
 bool connection::may_stay() const {
@@ -217,12 +223,15 @@ void connection::dismiss(clock::time_point now, bool is_idle) {
   if (phase_ == phase::calls && (is_idle || keeper_.is_draining())) return http2_->drain();
   if (phase_ != phase::talking) return;
   if (!dismissed_at_) dismissed_at_ = now;
-  if (keeper_.is_draining() || now - *dismissed_at_ >= keeper_.times().dismissal_max)
+  if (keeper_.is_draining() || now - *dismissed_at_ >= keeper_.times().dismissal_max) {
     talk_->end({});
-  else
-    talk_->dismiss();
+  } else {
+    // The conversation must first get all that has arrived, or it could end in the middle of a long pipeline.
+    if (has_unread()) receive();
+    if (phase_ == phase::talking && backlog_.empty() && stream_.peek().value_or("").empty()) talk_->dismiss();
+  }
   // A connection that rests in its client's pool would not answer the farewell.
-  if (is_idle && talk_->now() == conversation::state::over && is_quiet()) close();
+  if (is_idle && talk_->now() == conversation::state::over && is_quiet() && !is_delivering(now)) close();
 }
 
 void connection::look(clock::time_point now) {
@@ -245,7 +254,7 @@ void connection::look(clock::time_point now) {
     // gRPC clients keep many connections for rare calls. Such a connection stays until a new one needs its place.
     if (is_idle && !calls_door_.empty()) return;
   }
-  if (waits_for_ == wait::none || now < deadline_) return;
+  if (waits_for_ == wait::none || now < deadline_ || (waits_for_ == wait::farewell && is_delivering(now))) return;
   const bool has_asked = phase_ == phase::reading && reader_.has_begun() && !stream_.has_unsent();
   if (!has_asked) return close();
   refuse({408, "the request did not arrive in time; send it faster, or in several parts"});

@@ -156,6 +156,8 @@ class connection final : private http2_carrier, private conversation_carrier {
   void on_stranded();
   bool may_stay() const;
   void dismiss(clock::time_point now, bool is_idle);
+  // Whether answers of a dismissed conversation are still on their way, and its time is not over.
+  bool is_delivering(clock::time_point now) const;
   bool is_quiet() const { return stream_.quiet_time() >= keeper_.times().farewell_max; }
   void talk();
   caller known_caller() override;

@@ -1,7 +1,9 @@
 #include "ports/socket_stream.hpp"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -100,6 +102,11 @@ socket_stream::progress socket_stream::flush() {
     }
   }
   return !has_unsent() ? progress::all : sent > 0 ? progress::some : progress::none;
+}
+
+bool socket_stream::has_undelivered() const {
+  int bytes = 0;
+  return !is_muted_ && ::ioctl(socket_, SIOCOUTQ, &bytes) == 0 && bytes != 0;
 }
 
 void socket_stream::end() {

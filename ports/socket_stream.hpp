@@ -41,6 +41,8 @@ class socket_stream {
   enum class progress : std::uint8_t { none, some, all, broken };
   progress flush();
   bool has_unsent() const { return !unsent_.empty() || sealed_sent_ < sealed_.size(); }
+  // Whether the kernel has bytes that the other side has not acknowledged.
+  bool has_undelivered() const;
   // The memory of the pieces that are not sent completely.
   std::size_t held_bytes() const { return unsent_bytes_ + (unsent_.empty() ? 0 : unsent_.front().sent) + sealed_.size(); }
   // Whether further sending should wait.

@@ -122,7 +122,7 @@ void session::receive(std::string_view bytes) {
 
 conversation::state session::now() const {
   if (awaited_ != 0 || !out_.empty()) return state::serving;
-  if (is_ending_ || (is_dismissed_ && !is_unfinished())) return state::over;
+  if (is_ending_ || (is_dismissed_ && !is_unfinished() && !is_output_owed_)) return state::over;
   return reader_.has_begun() ? state::receiving : state::idle;
 }
 

@@ -297,6 +297,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::size_t unconfirmed_watches_ = 0;
   std::shared_ptr<message_hub::waker> listener_;  // not nullptr: the hub knows this session
   bool is_subscribed_ = false;
+  bool is_output_owed_ = false;  // the hub has the rest of a message, or the reply to UNSUBSCRIBE
   executor::timer pause_;
   std::function<void(bool)> output_taken_;  // continues a reply that is sent in parts
 

@@ -19,6 +19,7 @@ bool session::take_messages() {
   // This copy is all that the subscriber holds alone.
   const auto state = port_.hub->use([&](subscriptions& table) { return table.take_output(number_, out_, small_bytes_max); });
   served_.bytes += out_.size() - before;
+  is_output_owed_ = state == subscriptions::output::unfinished;
   // It sends no error, since clients expect none, and subscribe again only when a connection ends.
   if (state == subscriptions::output::dropped) end({});
   return state == subscriptions::output::may_reply;

@@ -19,6 +19,7 @@ from servers import PATIENCE_SECONDS, Node, end_with_parent, leader_of, start_cl
 from libraries_test import is_listening, start_balancer
 from messages import etcd_put, etcd_range, original_in_stream, original_set
 from resp import OK, QUEUED, Connection, Error
+from timing import time_limit
 from wire import Http2, ask_http, connect, fields_of, framed, http_request, read_http, to_protobuf
 
 ROUNDS = 10 if "KAHUNA_FULL" in os.environ else 1
@@ -59,6 +60,56 @@ class Drain(unittest.TestCase):
         node.start()
         wait_for("the node to answer", lambda: probe(node) == 503)
         self.assertEqual(probe(node, "/ready?haproxy"), 404)
+
+
+class SlowReaders(unittest.TestCase):
+    """Each client reads only after its connection has been dismissed."""
+
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(start_cluster(3, are_elections_slow=True))
+        leader = leader_of(self.cluster)
+        self.node = next(one for one in self.cluster.nodes if one is not leader)
+        self.client, self.idle = (self.enterContext(Connection(self.node.redis_port)) for _ in range(2))
+        self.value = b"v" * 400_000
+        self.assertEqual(self.idle.ask("SET", "large", self.value), OK)
+
+    def drain(self) -> None:
+        self.cluster.run("cluster", "drain", self.node.name, "wait", "1m")
+        self.assertEqual(self.idle.read_until_closed(), [])
+        time.sleep(0.5)
+
+    def test_commands_that_wait_behind_unread_replies_are_answered(self) -> None:
+        self.client.send([["GET", "large"]] * 40)
+        time.sleep(1)
+        self.client.send([["INCR", "count"]] * 3)
+        self.drain()
+        self.assertEqual(self.client.read_until_closed()[40:], [1, 2, 3])
+
+    def test_a_late_command_destroys_no_reply(self) -> None:
+        self.client.send([["GET", "large"], ["INCR", "count"]])
+        wait_for("the write", lambda: self.idle.ask("GET", "count") == b"1")
+        self.drain()
+        time.sleep(1.5)  # A node waits a second for its client to close the connection.
+        with contextlib.suppress(ConnectionError):
+            self.client.send([["PING"]])
+        self.assertEqual(self.client.read_until_closed()[1:2], [1])
+
+    def flood_subscriber(self) -> None:
+        self.assertEqual(self.client.ask("SUBSCRIBE", "news"), [b"subscribe", b"news", 1])
+        for _ in range(20):
+            self.assertEqual(self.idle.ask("PUBLISH", "news", self.value), 1)
+
+    def test_a_subscriber_gets_whole_messages(self) -> None:
+        self.flood_subscriber()
+        self.drain()
+        with self.assertRaisesRegex(ConnectionError, "closed the connection$"):
+            while True:
+                self.assertTrue(self.client.read() == [b"message", b"news", self.value])
+
+    def test_a_subscriber_that_never_reads_holds_up_no_stop(self) -> None:
+        self.flood_subscriber()
+        self.node.process.terminate()
+        self.assertEqual(self.node.process.wait(time_limit(5)), 0)
 
 
 class Renewal(unittest.TestCase):
