@@ -49,7 +49,7 @@ spec:
           envFrom: [{ configMapRef: { name: kahuna-rejoin, optional: true } }]
           # The node takes 80% of the limit as its memory budget (docs/operate/memory.md). A limit on the CPU would delay heartbeats.
           resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 1Gi } }
-          # So updates go on only when the next node may be stopped, and kahuna-redis avoids a node that cannot serve.
+          # So updates go on only when this node has caught up, and kahuna-redis avoids a node that cannot serve.
           readinessProbe: { httpGet: { path: /ready, port: 4871, scheme: HTTPS }, periodSeconds: 1 }
           livenessProbe: { httpGet: { path: /health, port: 4871, scheme: HTTPS }, initialDelaySeconds: 60 }
           volumeMounts:

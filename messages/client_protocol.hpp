@@ -374,6 +374,7 @@ struct node_condition {
   bool is_nearly_full = false;                    // its disk is nearer to `full` than to `enough`
   std::vector<routing::horizon_report> horizons{};  // of the pressed rules, summed over the partitions that it leads
   routing::history_setting history_options{};       // its own limits for the keys without a rule
+  std::vector<node_id> unreached{};                 // the members to which it has no connection
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -384,7 +385,7 @@ struct node_condition {
     if (class_version >= 2) archive& program_version& http_address& start& is_ready& busy_percent& may_share_logs;
     if (class_version >= 3) archive& led;
     if (class_version >= 4) archive& history& helpful_bytes& is_nearly_full;
-    if (class_version >= 5) archive& horizons& history_options;
+    if (class_version >= 5) archive& horizons& history_options& unreached;
   }
 };
 

@@ -18,6 +18,10 @@ constexpr std::chrono::milliseconds leaders_repeat_interval{1000};
 constexpr std::chrono::milliseconds status_timeout{1000};
 constexpr std::uint64_t sweep_interval_ticks = 4;  // of partitions: what they do in the background waits that long
 
+routing::member_told member_report_of(const messages::node_condition& told) {
+  return {told.node, told.start, told.is_ready, told.unreached};
+}
+
 void take_seen(self_pointer self, const peer_seen& seen) {
   auto& state = self->state;
   const bool is_news = state.peers.on_seen(seen);
@@ -63,7 +67,7 @@ void on_tick(self_pointer self) {
   state.readiness->watch();
   // Others may have met members that this node has not.
   members.tell_reachable();
-  members.step(routing::member_told{state.settings.self, state.settings.start_number, state.readiness->is_caught_up()});
+  members.step(member_report_of(state.condition->own()));
   if (const auto& address = state.settings.address; !address.empty()) members.step(routing::address_told{state.settings.self, address});
   state.leaders->tell();
   state.leaders->forget_silent();
@@ -185,7 +189,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         const auto node = heard.condition.node;
         const auto room = heard.condition.disk_room;
         current.members->step(routing::address_told{node, heard.condition.address});
-        current.members->step(routing::member_told{node, heard.condition.start, heard.condition.is_ready});
+        current.members->step(member_report_of(heard.condition));
         current.settings.http->heard(node, heard.condition.http_address);
         if (current.peers.on_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
       },

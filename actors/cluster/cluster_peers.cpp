@@ -83,6 +83,8 @@ messages::node_condition cluster_condition::own() const {
   condition.program_version = settings.program_version;
   condition.start = settings.start_number;
   condition.is_ready = state.readiness->is_caught_up();
+  for (const auto& member : state.members->map().members)
+    if (member.id != settings.self && !state.peers.connected().contains(member.id)) condition.unreached.push_back(member.id);
   condition.may_share_logs = settings.may_share_logs;
   condition.http_address = settings.http->url(settings.self);
   return condition;

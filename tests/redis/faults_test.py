@@ -13,13 +13,14 @@ import json
 import os
 import random
 import signal
+import subprocess
 import threading
 import time
 import unittest
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Iterator
 
-from servers import Node, is_late, leader_of, start_cluster, wait_for
+from servers import Node, end_with_parent, is_late, leader_of, start_cluster, wait_for
 from callers import EtcdGrpc, Http, OriginalGrpc
 from cluster import use_test_hooks_or_skip
 from links import Links
@@ -125,13 +126,14 @@ class Stranded(WithLinks):
         self.assertEqual(self.client_at(node).ask("GET", "k").reply, b"v")
 
 
+def misses(node: Node) -> set[str]:
+    return {member["id"] for member in json.loads(node.page("/v1/cluster"))["members"] if not member["alive"]}
+
+
 class OneCutLink(WithLinks):
     """tests/unit/core/routing/cut_links_test.cpp applies the rule to every link, with every leader."""
 
     options = ["--election-timeout", "1s"]
-
-    def misses(self, node: Node) -> set[str]:
-        return {member["id"] for member in json.loads(node.page("/v1/cluster"))["members"] if not member["alive"]}
 
     def is_served_by_redis(self, node: Node) -> bool:
         with contextlib.suppress(ConnectionError), Connection(node.redis_port) as client:
@@ -149,7 +151,7 @@ class OneCutLink(WithLinks):
 
     def serves_despite(self, directions: list[tuple[Node, Node]]) -> None:
         nodes, (first, second) = self.cluster.nodes, directions[0]
-        wait_for("all links", lambda: not any(map(self.misses, nodes)))
+        wait_for("all links", lambda: not any(map(misses, nodes)))
         with contextlib.ExitStack() as stack:
             idle = [stack.enter_context(Connection(node.redis_port)) for node in nodes]
             watch, watching = etcd_watch("watched"), [stack.enter_context(Http2(node.http_port)) for node in nodes]
@@ -159,7 +161,7 @@ class OneCutLink(WithLinks):
                     self.assertFalse(grpc.replies[1].is_over)
                     grpc.receive()
             stack.enter_context(self.cut(directions))
-            wait_for("the cut to be noticed", lambda: second.name in self.misses(first) and first.name in self.misses(second))
+            wait_for("the cut to be noticed", lambda: second.name in misses(first) and first.name in misses(second))
             time.sleep(4)  # longer than a stranded node keeps its clients
             self.assertEqual([client.ask("PING") for client in idle], [PONG] * len(nodes))
             for node in nodes:
@@ -180,6 +182,21 @@ class OneCutLink(WithLinks):
                 print("cut:", [(sender.name, receiver.name) for sender, receiver in directions], flush=True)
                 self.serves_despite(directions)
         self.assertEqual(self.cluster.faults(), [])
+
+
+class DrainWithCutLink(WithLinks):
+    options = ["--election-timeout", "1s"]
+
+    def test_the_leader_is_not_drained_while_its_followers_do_not_reach_each_other(self) -> None:
+        leader = leader_of(self.cluster)
+        first, second = self.others_than(leader)
+        with self.cut([(first, second), (second, first)]):
+            wait_for("the cut to be noticed", lambda: second.name in misses(first))
+            time.sleep(3)  # Nodes repeat their reports every second.
+            drain = subprocess.run([*self.cluster.command("kahuna-cli"), "cluster", "drain", leader.name],
+                                   capture_output=True, text=True, preexec_fn=end_with_parent)
+            self.assertIn("would have no majority", drain.stdout + drain.stderr)
+        self.cluster.run("cluster", "drain", leader.name, "wait", "1m")
 
 
 class Faults(WithLinks):

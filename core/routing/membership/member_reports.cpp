@@ -30,6 +30,14 @@ void member_reports::on_state(const member_told& told, instant now) {
     late_since_.try_emplace(told.node, now);
 }
 
+bool member_reports::is_cut(node_id one, node_id other) const {
+  const auto misses = [&](node_id from, node_id to) {
+    const auto* told = state_of(from);
+    return told != nullptr && std::ranges::count(told->unreached, to) != 0;
+  };
+  return misses(one, other) || misses(other, one);
+}
+
 std::set<node_id> member_reports::answering(const partition_map& map, duration patience, instant now) const {
   auto nodes = seen_.nodes;
   for (const auto& [node, since] : silent_since_)

@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/base/time.hpp"
 #include "core/routing/partition_map.hpp"
@@ -47,6 +48,8 @@ struct member_told {
   node_id node;
   std::uint64_t start = 0;  // number of its start; 0: its program has none
   bool is_ready = false;    // it has caught up with all that it holds
+  // The members to which it has no connection. Nodes of format level 8 or older name none.
+  std::vector<node_id> unreached{};
 };
 
 class member_reports {
@@ -62,6 +65,8 @@ class member_reports {
   bool is_reachable(node_id node) const { return seen_.nodes.contains(node); }
   // A member of an earlier release may be reached before it has connected in turn, by which it is met.
   bool is_unknown(node_id node) const { return seen_.never_met.contains(node) && !is_reachable(node); }
+  // Whether one of the two has reported that it has no connection to the other.
+  bool is_cut(node_id one, node_id other) const;
   // Returns the reachable nodes, and the members that have been silent for less than `patience`.
   std::set<node_id> answering(const partition_map& map, duration patience, instant now) const;
   // Whether the node has reported for longer than `lag` that it has not caught up.

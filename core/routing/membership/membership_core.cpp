@@ -620,10 +620,18 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
     const auto number = std::to_string(p);
     if (!held.is_settled()) return not_now("partition " + number + " is being moved; retry when that is done");
     if (held.voters.size() == 1) return wrong(known->name + " alone holds partition " + number + ": nothing can take over; stop it without draining");
-    std::vector<node_id> missing;
+    std::vector<node_id> missing, staying;
     for (const auto node : held.voters)
-      if (node != known->id && is_missing(node)) missing.push_back(node);
-    if (2 * (missing.size() + 1) < held.voters.size()) continue;
+      if (node != known->id) (is_missing(node) ? missing : staying).push_back(node);
+    // Two followers are both ready although the link between them is cut, and only the next leader would need that link.
+    const auto could_lead = [&](node_id leader) {
+      const auto reached = std::ranges::count_if(staying, [&](node_id node) { return !reports_.is_cut(leader, node); });
+      return 2 * static_cast<std::size_t>(reached) > held.voters.size();
+    };
+    if (std::ranges::any_of(staying, could_lead)) continue;
+    if (2 * staying.size() > held.voters.size())
+      return not_now("without " + known->name + " partition " + number + " would have no majority: a link between " + names_of(map, staying) +
+                     " is cut; wait, or repair the network");
     if (missing.empty()) return wrong("partition " + number + " has two replicas and needs both; stop " + known->name + " without draining");
     return not_now("without " + known->name + " partition " + number + " would have no majority: " + names_of(map, missing) +
                    (missing.size() == 1 ? " is" : " are") + " drained, not ready, or not connected; wait, or bring back what can be");

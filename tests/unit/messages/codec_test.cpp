@@ -580,11 +580,12 @@ CAF_TEST(reservations and reads at followers are written from format level 7 on)
   CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}}), 1);
 }
 
-CAF_TEST(horizons and options of history are written from format level 9 on) {
+CAF_TEST(horizons and options of history and unreached members are written from format level 9 on) {
   auto condition = sample_condition();
   condition.horizons = {{"p", 300, 1, 2, 3, 4, 5, 6}};
   condition.history_options = {7, 8};
-  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800");
+  condition.unreached = {node_id{3}};
+  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800" "0103");
   check_round_trip(condition);
 }
 

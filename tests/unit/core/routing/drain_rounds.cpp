@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "core/base/prng.hpp"
@@ -34,6 +35,7 @@ class drained_cluster {
   std::string run() {
     for (int step = 0; step < 400; ++step) {
       now_ += std::chrono::milliseconds(100);
+      cut_or_heal();
       for (auto& core : cores_) {
         tell(*core);
         core->step(membership_tick{}, now_);
@@ -68,7 +70,9 @@ class drained_cluster {
     core.step(std::move(reached), now_);
     for (const auto& [id, node] : nodes_) {
       if (!node.is_up) continue;
-      core.step(member_told{id, node.start, node.is_ready}, now_);
+      member_told told{id, node.start, node.is_ready};
+      if (cut_ && cut_->first == id) told.unreached.push_back(cut_->second);
+      core.step(std::move(told), now_);
       core.step(replicas_settled{id, map_.version}, now_);
     }
   }
@@ -100,12 +104,29 @@ class drained_cluster {
     }
   }
 
-  std::optional<std::string> find_lost() const {
-    std::size_t serving = 0;
+  std::vector<node_id> serving() const {
+    std::vector<node_id> found;
     for (const auto& [id, node] : nodes_)
-      if (node.is_up && node.is_ready && !is_drained_since(map_, id, node.start)) ++serving;
-    if (2 * serving > nodes_.size()) return std::nullopt;
-    return "of " + std::to_string(nodes_.size()) + " nodes only " + std::to_string(serving) +
+      if (node.is_up && node.is_ready && !is_drained_since(map_, id, node.start)) found.push_back(id);
+    return found;
+  }
+
+  // No rule could save the quorum from a link that is cut after a drain. Both ends of the link stay ready, as followers do.
+  void cut_or_heal() {
+    if (dice_.chance(1, 10)) cut_.reset();
+    if (cut_ || serving().size() != nodes_.size()) return;
+    const auto from = any(), to = any();
+    if (from != to) cut_ = {from, to};
+  }
+
+  std::optional<std::string> find_lost() const {
+    const auto all = serving();
+    // Of more than two nodes, one is at neither end of the link, and can lead.
+    const bool are_apart =
+        cut_ && all.size() == 2 && std::ranges::count(all, cut_->first) + std::ranges::count(all, cut_->second) == 2;
+    if (are_apart) return "the two nodes that are neither stopped nor drained do not reach each other";
+    if (2 * all.size() > nodes_.size()) return std::nullopt;
+    return "of " + std::to_string(nodes_.size()) + " nodes only " + std::to_string(all.size()) +
            " are neither stopped nor drained";
   }
 
@@ -114,6 +135,7 @@ class drained_cluster {
   partition_map map_;
   std::int64_t revision_ = 0;
   std::map<node_id, node> nodes_;
+  std::optional<std::pair<node_id, node_id>> cut_;  // the first node has no connection to the second
   std::uint64_t next_start_ = 1;
   std::uint64_t token_ = 0;
   int drains_ = 0;

@@ -893,6 +893,16 @@ CAF_TEST(a node is drained only while a majority can do without it) {
   CAF_CHECK_EQUAL(w.refusal(drain_member{"n1"}), "");
 }
 
+CAF_TEST(a node is not drained while the others need it to reach each other) {
+  world w(3, 4);
+  w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
+  w.says = {{node_id{1}, 11, true}, {node_id{2}, 12, true}, {node_id{3}, 13, true, {node_id{2}}}};
+  w.pass(milliseconds(500));
+  CAF_CHECK_EQUAL(w.refusal(drain_member{"n1"}),
+                  "without n1 partition 0 would have no majority: a link between n2, n3 is cut; wait, or repair the network");
+  CAF_CHECK_EQUAL(w.refusal(drain_member{"n2"}), "");
+}
+
 CAF_TEST(of two nodes neither is drained and of one it is said why) {
   world w(2, 4, 2);
   w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}};
