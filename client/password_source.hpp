@@ -8,7 +8,7 @@
 namespace kahuna::client {
 
 // Returns the content of the file KAHUNA_PASSWORD_FILE without a final newline, else KAHUNA_PASSWORD, else "". If the file's
-// first line is a secret, only that is returned. Error: invalid_argument, the file is unreadable, empty, or too long.
+// first line with text is a secret, only that is returned. Error: invalid_argument, the file is unreadable, empty, or too long.
 result<std::string> read_password();
 
 // Does the same, but if both are missing, asks for the password of `user` at the terminal. Error: invalid_argument, no password
