@@ -140,8 +140,8 @@ std::optional<start_failure> rescue(const std::string& data_dir, int output) {
   if (unwritten) return failed(*unwritten);
   if (const auto failure = file.put(node.access())) return failed(*failure);
   if (const auto failure = file.finish()) return failed(*failure);
-  std::fprintf(stderr, "kahuna-node: %llu keys of %zu partitions\n", static_cast<unsigned long long>(keys),
-               node.partitions().size());
+  std::fprintf(stderr, "kahuna-node: %llu key%s of %zu partition%s\n", static_cast<unsigned long long>(keys),
+               keys == 1 ? "" : "s", node.partitions().size(), node.partitions().size() == 1 ? "" : "s");
   return tell_damage(node);
 }
 

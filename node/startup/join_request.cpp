@@ -87,7 +87,7 @@ result<admission> ask(const std::string& address, routing::join_cluster wanted, 
 result<admission> ask_to_join(const std::vector<std::string>& members, const routing::join_cluster& wanted,
                               const credentials_choice& choice, const join_condition* condition) {
   const auto deadline = clock::now() + (condition != nullptr ? condition->patience : patience);
-  error last{errc::unavailable, "there is nobody to ask; give --join the address of a member"};
+  error last{errc::unavailable, "this node knows the address of no other member; add --join HOST:PORT with that of a running one"};
   if (members.empty()) return last;
   for (std::size_t turn = 0; clock::now() < deadline; ++turn) {
     const auto ways = choice.in_turn();

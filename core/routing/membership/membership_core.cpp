@@ -526,7 +526,7 @@ std::optional<error> membership_core::find_older(format_level wanted, const std:
   }
   if (!older.empty()) return not_now(what + names_of(map, older) + (older.size() == 1 ? " runs" : " run") + " an older release; upgrade first");
   if (!silent.empty())
-    return not_now(what + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, upgraded, or remove it");
+    return not_now(what + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") + " not answer; start each such node with the new release, or remove it");
   return not_now(what + "its upgrade is being finished; retry in a few seconds");
 }
 
@@ -591,7 +591,7 @@ result<evaluated> membership_core::evaluate(const set_replication_factor& comman
     if (!reports_.is_reachable(m.id) && is_held_by(map, m.id)) silent.push_back(m.id);
   if (command.factor < map.replication_factor && !silent.empty())
     return not_now("the replication factor can't be lowered while " + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") +
-                   " not answer; bring back what can be, or remove it first");
+                   " not answer; bring back or remove " + names_of(map, silent) + " first");
   if (command.factor < map.replication_factor && std::ranges::any_of(map.placements, [&](const placement& held) { return is_one_late(held.voters); }))
     return not_now("the replication factor can't be lowered while a member has not caught up; see \"status\", and wait for it or replace it");
   auto later = map;
@@ -634,7 +634,7 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
                      " is cut; wait, or repair the network");
     if (missing.empty()) return wrong("partition " + number + " has two replicas and needs both; stop " + known->name + " without draining");
     return not_now("without " + known->name + " partition " + number + " would have no majority: " + names_of(map, missing) +
-                   (missing.size() == 1 ? " is" : " are") + " drained, not ready, or not connected; wait, or bring back what can be");
+                   (missing.size() == 1 ? " is" : " are") + " drained, not ready, or not connected; retry when " + names_of(map, missing) + " can serve again");
   }
   auto later = map;
   std::erase_if(later.drained, [&](const drained_member& drained) { return drained.id == known->id; });
@@ -674,14 +674,14 @@ std::optional<error> membership_core::find_lost_quorum(const partition_map& late
       // The successor may have been replaced itself, and be gone.
       if (const auto* successor = find_member(later, m->waits_for)) return "; wait until the new " + successor->name + " is ready";
     }
-    return std::string("; bring back what can be");
+    return "; bring back " + names_of(later, silent);
   };
   const std::size_t wanted = std::min<std::size_t>(later.replication_factor, active.size() + (is_replaced ? 1 : 0));
   for (std::uint32_t p = 0; p < later.partitions; ++p) {
     const auto& voters = later.placements[p].voters;
     if (!std::binary_search(voters.begin(), voters.end(), gone.id) && later.placements[p].is_settled()) continue;
     if (const auto silent = silent_of(voters); 2 * silent.size() >= voters.size())
-      return not_now("partition " + std::to_string(p) + " has no majority now: " + names_of(later, silent) + " of " + names_of(later, voters) +
+      return not_now("partition " + std::to_string(p) + " has no majority now, because " + names_of(later, silent) +
                      (silent.size() == 1 ? " does" : " do") + " not answer" + hint(silent));
     std::vector<node_id> rest;
     for (const auto node : voters)
@@ -693,8 +693,8 @@ std::optional<error> membership_core::find_lost_quorum(const partition_map& late
     const auto silent = silent_of(rest);
     if (rest.size() + come == 0) return wrong(gone.name + " is the only node that holds anything; it can't be removed, only stopped");
     if (2 * silent.size() >= rest.size() + come)
-      return not_now("without " + gone.name + " partition " + std::to_string(p) + " would have no majority: " + names_of(later, silent) + " of " +
-                     names_of(later, rest) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, or replace that first");
+      return not_now("without " + gone.name + " partition " + std::to_string(p) + " would have no majority, because " + names_of(later, silent) +
+                     (silent.size() == 1 ? " does" : " do") + " not answer; bring back or replace " + names_of(later, silent) + " first");
   }
   // A member that holds nothing yet may be the one that takes over from all others.
   if (active.empty() && !is_replaced) return wrong(gone.name + " is the only member that stays; add another one first");

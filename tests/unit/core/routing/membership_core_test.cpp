@@ -441,7 +441,7 @@ CAF_TEST(a successor that is gone is not waited for) {
   w.up.erase(node_id{3});
   w.begin();
   w.pass(milliseconds(20));
-  CAF_CHECK(w.refusal(remove_member{"n1"}).find("bring back what can be") != std::string::npos);
+  CAF_CHECK(w.refusal(remove_member{"n1"}).find("; bring back n") != std::string::npos);
 }
 
 CAF_TEST(a member is moved by hand or by its own word) {
@@ -523,14 +523,13 @@ CAF_TEST(nothing is removed where a majority would be lost) {
   world w(3, 4);
   w.up.erase(node_id{3});
   w.pass(milliseconds(100));
-  CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "without n2 partition 0 would have no majority: n3 of n1, n3 does not answer; bring back what can be, "
-                                                  "or replace that first");
+  CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "without n2 partition 0 would have no majority, because n3 does not answer; bring back or replace n3 first");
   // The dead one can go.
   CAF_CHECK_EQUAL(w.refusal(remove_member{"n3"}), "");
   CAF_REQUIRE(w.become_quiet());
   w.up.erase(node_id{2});
   w.pass(milliseconds(100));
-  CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "partition 0 has no majority now: n2 of n1, n2 does not answer; bring back what can be");
+  CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "partition 0 has no majority now, because n2 does not answer; bring back n2");
   w.up.insert(node_id{2});
   w.pass(milliseconds(100));
   CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "");
@@ -562,6 +561,18 @@ CAF_TEST(a node is replaced once the other one is there) {
   CAF_CHECK_EQUAL(w.changes, 16);
   CAF_CHECK(find_member(*w.stored, "n2") == nullptr);
   CAF_CHECK_EQUAL(w.refusal(replace_member{"n2", "n4", "h:4"}), "");
+}
+
+CAF_TEST(a running node can be replaced while another is down because its successor counts) {
+  world w(3, 4);
+  w.up.erase(node_id{3});
+  w.pass(milliseconds(100));
+  CAF_CHECK_EQUAL(w.refusal(replace_member{"n2", "n4", "h:4"}), "");
+  w.pass(milliseconds(3000));
+  CAF_CHECK_EQUAL(w.changes, 0);
+  w.up.insert(node_id{4});
+  CAF_REQUIRE(w.become_quiet());
+  for (const auto& held : w.stored->placements) CAF_CHECK((held.voters == std::vector{node_id{1}, node_id{3}, node_id{4}}));
 }
 
 CAF_TEST(who was to replace and is removed leaves all as it was) {
@@ -870,7 +881,7 @@ CAF_TEST(a node is drained only while a majority can do without it) {
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(drain_member{"n9"}), "there is no node 'n9'");
   CAF_CHECK_EQUAL(w.refusal(drain_member{"n2"}),
-                  "without n2 partition 0 would have no majority: n3 is drained, not ready, or not connected; wait, or bring back what can be");
+                  "without n2 partition 0 would have no majority: n3 is drained, not ready, or not connected; retry when n3 can serve again");
   w.says[2].is_ready = true;
   w.pass(milliseconds(50));
   CAF_CHECK_EQUAL(w.refusal(drain_member{"n2"}), "");
@@ -977,7 +988,7 @@ CAF_TEST(the replication factor is raised and lowered) {
   w.pass(milliseconds(50));
   CAF_CHECK_EQUAL(failures_survived(*w.stored, w.up), 1u);
   CAF_CHECK_EQUAL(w.refusal(set_replication_factor{3}),
-                  "the replication factor can't be lowered while n5 does not answer; bring back what can be, or remove it first");
+                  "the replication factor can't be lowered while n5 does not answer; bring back or remove n5 first");
   w.up.insert(node_id{5});
   w.pass(milliseconds(50));
   CAF_CHECK_EQUAL(w.refusal(set_replication_factor{3}), "");
