@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <deque>
+#include <sstream>
 #include <utility>
 #include <variant>
 
@@ -328,10 +329,13 @@ void session::remark_access(const answer& a) {
     for (const auto& text : {rights_left(*told), openness_warning_of(*told)})
       if (!text.empty()) *asides_ << "-- " << text << std::endl;
   const auto show_note = [&](const auto* changed) {
-    if (changed != nullptr && !changed->note.empty() && style_.format != output_format::json) *asides_ << "-- " << changed->note << std::endl;
+    if (changed == nullptr || style_.format == output_format::json) return;
+    std::istringstream lines(changed->note);
+    for (std::string line; std::getline(lines, line);) *asides_ << "-- " << line << std::endl;
   };
   show_note(std::get_if<change_answer>(&a.what));
   show_note(std::get_if<settings_answer>(&a.what));
+  show_note(std::get_if<history_answer>(&a.what));
   const auto* refused = std::get_if<error>(&a.what);
   const auto advice = refused != nullptr ? advice_for(refused->code) : std::string_view{};
   if (!advice.empty() && remarks_made_.insert(advice).second) *asides_ << "-- " << advice << std::endl;

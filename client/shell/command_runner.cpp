@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/output/history_report.hpp"
 #include "client/shell/key_history.hpp"
@@ -114,10 +115,16 @@ change_answer changed(const operator_command& command, const client::cluster_ove
   return answer;
 }
 
-settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview) {
+settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview, const routing::history_setting& before = {}) {
   settings_answer answer{overview.history, true, overview.leaders, overview.replication_factor};
-  if (command.replication_factor != 0) answer.note = note_on_few_replicas(overview);
-  if (!command.history.rules.empty()) answer.note = note_on_overrides(overview.history, command.history.rules.front());
+  auto notes = command.removed_rule.empty() ? command.doubts : std::vector<std::string>();
+  if (command.replication_factor != 0) notes.push_back(note_on_few_replicas(overview));
+  for (const auto& rule : command.history.rules) {
+    notes.push_back(note_on_replacement(before, rule));
+    notes.push_back(note_on_overrides(overview.history, rule));
+  }
+  std::erase(notes, "");
+  answer.note = joined(notes, "\n");
   return answer;
 }
 
@@ -126,7 +133,7 @@ outcome remove_rule(client::client& connection, const operator_command& command)
   const auto before = connection.inspect_cluster();
   if (!before) return before.error();
   if (routing::find_rule(before->history.rules, command.removed_rule) == nullptr)
-    return error{errc::invalid_argument, "no rule has exactly this prefix; cluster set lists the rules"};
+    return error{errc::invalid_argument, "no rule has exactly this prefix; " + (command.doubts.empty() ? "cluster set lists the rules" : command.doubts.front())};
   const auto after = connection.change_members(routing::set_history{{}, {command.removed_rule}});
   return after ? outcome(settings_after(command, *after)) : outcome(after.error());
 }
@@ -279,12 +286,13 @@ void command_runner::start_access(const access_order& order, done_function done)
   // On an open cluster nobody is anybody.
   if (order.view == access_view::self && context_.self.empty()) return done(access_answer{order});
   const auto ask = [&connection = connection_, order, self = context_.self, done](access::access_command what, bool was_there,
-                                                                                 const std::string& secret = {}) {
-    connection.submit_access(std::move(what), [order, self, was_there, secret, done](result<client::access_report> report) {
+                                                                                 const std::string& secret = {}, bool had_one_secret = false) {
+    connection.submit_access(std::move(what), [order, self, was_there, secret, had_one_secret, done](result<client::access_report> report) {
       if (!report) return done(report.error());
       auto answer = answer_to(order, std::move(report->record), std::move(report->not_reached), self);
       if (answer) answer->was_there = was_there;
       if (answer) answer->secret = secret;
+      if (answer) answer->had_one_secret = had_one_secret;
       if (answer) answer->uses = std::move(report->uses);
       done(answer ? outcome(std::move(*answer)) : outcome(answer.error()));
     });
@@ -296,6 +304,12 @@ void command_runner::start_access(const access_order& order, done_function done)
       const auto secret = security::make_secret();
       auto login = security::verifier_of_second_secret(secret.view(), access::find_user(shown->record, name));
       ask(access::add_secret{name, std::move(login)}, false, std::string(secret.view()));
+    });
+  // The cluster accepts a revocation that finds only one secret, because a request may be repeated.
+  if (std::holds_alternative<access::revoke_secret>(order.what))
+    return connection_.submit_access(access::show_access{}, [ask, what = order.what, name = order.name](const result<client::access_report>& shown) {
+      const auto* user = shown ? access::find_user(shown->record, name) : nullptr;
+      ask(what, false, {}, user != nullptr && !user->old_secret);
     });
   // The answer to an addition is the same for one that was there.
   const bool is_user = std::holds_alternative<access::add_user>(order.what);
@@ -329,15 +343,27 @@ void command_runner::start(const request& asked, done_function done) {
       done(overview ? outcome(changed(command, *overview, certs)) : outcome(overview.error()));
     });
   }
-  if (command.what == inspection::drain)
-    return connection_.submit_drain(command.node, std::chrono::milliseconds(command.wait_ms), notice_, [command, done = std::move(done)](result<client::cluster_overview> overview) {
+  if (command.what == inspection::drain) {
+    // The advice of a refusal does not apply while the command waits by itself.
+    const auto tell_waiting = [notice = notice_, node = command.node](const std::string& refusal) {
+      if (notice) notice("waiting to drain " + node + ", because " + refusal.substr(0, refusal.find(';')));
+    };
+    return connection_.submit_drain(command.node, std::chrono::milliseconds(command.wait_ms), tell_waiting, [command, done = std::move(done)](result<client::cluster_overview> overview) {
       done(overview ? outcome(drain_answer{command.node}) : outcome(overview.error()));
     });
+  }
   if (!command.removed_rule.empty())
     return locks_.run_aside([this, command] { return remove_rule(connection_, command); }, std::move(done));
   if (command.what == inspection::set) {
-    return connection_.submit_change(setting_of(command), tell, [command, done = std::move(done)](result<client::cluster_overview> overview) {
-      done(overview ? outcome(settings_after(command, *overview)) : outcome(overview.error()));
+    const auto change = [&connection = connection_, command, tell, done](const routing::history_setting& before) {
+      connection.submit_change(setting_of(command), tell, [command, before, done](result<client::cluster_overview> overview) {
+        done(overview ? outcome(settings_after(command, *overview, before)) : outcome(overview.error()));
+      });
+    };
+    if (command.history.rules.empty()) return change({});
+    // The former rule serves only a remark, so the change does not depend on this answer.
+    return connection_.submit_inspection(std::nullopt, [change](const result<client::cluster_overview>& before) {
+      change(before ? before->history : routing::history_setting{});
     });
   }
   if (command.what == inspection::set_mode)

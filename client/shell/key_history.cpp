@@ -183,10 +183,7 @@ outcome read_history_in_etcd(client::client& connection, const kv::history_comma
   return told;
 }
 
-}  // namespace
-
-outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
-  if (wanted.space == kv::durability::etcd) return read_history_in_etcd(connection, wanted, meter);
+outcome read_kept_changes(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
   auto found = find_part(connection, wanted);
   if (!found) return found.error();
   if (found->is_empty) return history_answer{};
@@ -206,6 +203,22 @@ outcome read_history(client::client& connection, const kv::history_command& want
     found->after = oldest;
     if (found->until != timestamp{} && found->until <= found->after) return with_older_revisions(connection, wanted, {}, meter);
   }
+}
+
+}  // namespace
+
+outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
+  if (wanted.space == kv::durability::etcd) return read_history_in_etcd(connection, wanted, meter);
+  auto found = read_kept_changes(connection, wanted, meter);
+  auto* told = std::get_if<history_answer>(&found);
+  if (told == nullptr || wanted.before || told->changes.empty() || told->changes.front().kind != kv::change_kind::set)
+    return found;
+  // A revision can be kept for longer than the deletion after it, and would then pass for the present value.
+  const auto now = connection.exists({.key = wanted.key});
+  if (!now) return now.error();
+  if (!now->is_found)
+    told->note = escape_text(wanted.key) + " does not exist now; it was deleted or has expired after the latest change shown";
+  return found;
 }
 
 }  // namespace kahuna::cli

@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 
@@ -28,6 +29,15 @@ std::string range_of(std::int64_t low, std::int64_t high) {
 bool is_before_2000(const moment& when) {
   constexpr std::uint64_t year_2000_ms = 946'684'800'000;
   return !when.is_now && when.stamp < kv::moment_of(year_2000_ms);
+}
+
+bool is_time_with_unit(std::string_view text) { return parse_duration_ms(text) && !is_whole_number(text); }
+
+std::string doubt_about_bare_time(std::string_view text) {
+  const auto ms = parse_whole<std::uint64_t>(text);
+  if (!ms || *ms == 0) return {};
+  return std::string(text) + " has no unit, so it is read as milliseconds (" + format_duration(*ms) +
+         "); if you meant something else, add a unit such as s, h or d";
 }
 
 argument_reader::argument_reader(std::string_view line, std::uint64_t now_ms)

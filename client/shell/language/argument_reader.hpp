@@ -26,6 +26,11 @@ struct moment {
 bool is_before_2000(const moment& when);
 inline constexpr std::string_view before_2000_words = "this moment is before 2000; for a time ago add its unit, such as 5m";
 
+// Whether the text is a time such as 14d, rather than a bare number or a name.
+bool is_time_with_unit(std::string_view text);
+// Says how a positive number without a unit is read as a time. Returns "" for any other text.
+std::string doubt_about_bare_time(std::string_view text);
+
 class argument_reader {
  public:
   // `line` must outlive this. `now_ms`: the Unix time to which "5m ago" refers.

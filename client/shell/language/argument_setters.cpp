@@ -151,12 +151,14 @@ bool take_mode(argument_reader& in, command_draft& draft) {
 
 namespace {
 
-bool take_age_limit(argument_reader& in, std::string_view form, std::int64_t least_ms, std::uint64_t& age_ms) {
+bool take_age_limit(argument_reader& in, std::string_view form, std::int64_t least_ms, std::uint64_t& age_ms,
+                    std::vector<std::string>& doubts) {
   const auto text = in.time_text();
   if (const auto doubt = doubt_age_limit(text, "revisions")) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
   const auto time_ms = parse_duration_ms(text);
   if (!time_ms || *time_ms < least_ms) return in.fail_expecting_time(form);
   age_ms = static_cast<std::uint64_t>(*time_ms);
+  if (auto doubt = doubt_about_bare_time(text); !doubt.empty()) doubts.push_back(std::move(doubt));
   in.skip_time();
   return true;
 }
@@ -166,15 +168,41 @@ bool is_prefix_missing(const argument_reader& in) {
   if (in.here().kind != token_kind::word) return false;
   const auto after = in.next();
   if (after.kind != token_kind::word || to_lower(after.text) != "revisions") return false;
-  return in.is_keyword("forever") || (parse_duration_ms(in.here().text) && !parse_whole<std::int64_t>(in.here().text));
+  return in.is_keyword("forever") || is_time_with_unit(in.here().text);
+}
+
+std::string as_argument(const std::string& text) { return is_bare_word(text) ? text : quote(text); }
+
+// Says what was probably meant by a prefix that names a setting or has a wildcard. Returns "" for any other prefix.
+std::string doubt_about_rule_prefix(const std::string& prefix) {
+  const auto word = to_lower(prefix);
+  const auto taken = shown_raw(prefix) + " is taken for a prefix; for the keys without a rule, write: cluster set ";
+  if (word == "age" || word == "max-age") return taken + "history-max-age TIME";
+  if (word == "revisions" || word == "max-revisions") return taken + "history-max-revisions N";
+  if (!prefix.ends_with('*')) return {};
+  const std::string literal = "the * in a prefix is no wildcard, and matches only itself; ";
+  if (prefix == "*") return literal + "for the keys without a rule, write: cluster set history-max-age TIME";
+  return literal + "for all keys that start with " + shown_raw(prefix.substr(0, prefix.size() - 1)) + ", leave it out";
+}
+
+// Returns advice on a prefix that has no time after it, from a semicolon on, or "".
+std::string advice_on_lone_prefix(const std::string& prefix) {
+  const auto word = to_lower(prefix);
+  const bool is_unlimited = word == "forever" || word == "off";
+  if (is_unlimited || is_time_with_unit(prefix))
+    return "; " + shown_raw(prefix) + " is taken for the prefix, so name a prefix before it, or for the keys without a rule " +
+           "write: cluster set history-max-age " + (is_unlimited ? "off" : shown_raw(prefix));
+  if (prefix.find(' ') == std::string::npos) return {};
+  return "; all of " + quote(prefix) + " is taken for the prefix, so put the time outside of the quotes";
 }
 
 }  // namespace
 
 // For both limits, 0 and "off" mean no limit.
 bool take_history_age(argument_reader& in, command_draft& draft) {
-  auto& age_ms = command_in<operator_command>(draft).history.age_ms_max.emplace(0);
-  return in.skip("off") || take_age_limit(in, "a time such as 30d, or off", 0, age_ms);
+  auto& command = command_in<operator_command>(draft);
+  auto& age_ms = command.history.age_ms_max.emplace(0);
+  return in.skip("off") || take_age_limit(in, "a time such as 30d, or off", 0, age_ms, command.doubts);
 }
 
 bool take_history_revisions(argument_reader& in, command_draft& draft) {
@@ -193,15 +221,22 @@ bool take_history_rule(argument_reader& in, command_draft& draft) {
     return in.fail_expecting("a prefix", "; if that is the prefix, put it in quotes, or write forever after it");
   if (!in.take_text("a prefix", prefix)) return false;
   if (auto why = routing::why_no_rule_prefix(prefix)) return in.fail(column, std::move(*why));
+  const auto doubt = doubt_about_rule_prefix(prefix);
+  if (!doubt.empty()) command.doubts.push_back(doubt);
   if (in.skip("off")) {
     command.removed_rule = std::move(prefix);
     return in.is_at_end() || in.fail_expecting("end of line", "; off removes the rule, and forever keeps all history");
   }
   auto& rule = command.history.rules.emplace_back();
   rule.prefix = std::move(prefix);
+  if (!doubt.empty())
+    command.doubts.push_back("to remove this rule again: cluster set history " + as_argument(rule.prefix) + " off");
   if (in.skip("forever") || in.is_keyword("revisions")) return true;
   // A time of 0 could be meant as no history, or as no limit.
-  return take_age_limit(in, "a time such as 1h, forever, revisions N or off", 1, rule.age_ms_max);
+  if (take_age_limit(in, "a time such as 1h, forever, revisions N or off", 1, rule.age_ms_max, command.doubts)) return true;
+  if (!doubt.empty()) return in.fail(column, doubt);
+  const bool is_time_missing = in.is_at_end() || in.is_keyword("no");
+  return is_time_missing && in.fail(in.failure().column, in.failure().message + advice_on_lone_prefix(rule.prefix));
 }
 
 bool take_rule_revisions(argument_reader& in, command_draft& draft) {

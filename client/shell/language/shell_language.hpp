@@ -53,6 +53,7 @@ struct operator_command {
   std::optional<std::string> leader_zone{};  // of set; "": no zone is to be preferred
   bool is_verbose = false;                   // of inspection::partition
   std::string removed_rule{};                // of set: the prefix whose rule of history is to go
+  std::vector<std::string> doubts{};         // of set: what was perhaps meant otherwise, as sentences
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

@@ -42,6 +42,7 @@ struct known_use {
   bool is_old = false;
   std::uint64_t last_used_ms = 0;
   std::uint64_t unused_since_ms = 0;
+  bool is_recorded_since_creation = false;
 };
 
 // A secret counts as unused only if all nodes have reported.
@@ -49,6 +50,7 @@ std::vector<known_use> uses_of(const access_answer& a, const access::user& user)
   const auto of = [&](bool is_old, std::uint64_t since_ms) {
     known_use known{is_old};
     if (!a.uses) return known;
+    known.is_recorded_since_creation = since_ms >= a.uses->uses.noted_since_ms;
     if (const auto* use = access::find_use(a.uses->uses, user.name, since_ms))
       known.last_used_ms = use->used_at_ms;
     else if (a.uses->silent_nodes.empty())
@@ -66,7 +68,7 @@ std::string minute_in_words(std::uint64_t unix_ms, std::uint64_t now_ms) {
   const auto minutes = (std::max(now_ms, unix_ms) - unix_ms) / 60'000;
   const auto hours = minutes / 60;
   const auto age = hours >= 48 ? counted(hours / 24, "day") : hours >= 2 ? counted(hours, "hour") : counted(minutes, "minute");
-  return format_utc(unix_ms, "%Y-%m-%dT%H:%MZ") + " (" + age + " ago)";
+  return format_utc(unix_ms, "%Y-%m-%dT%H:%MZ") + " (" + (minutes == 0 ? "less than a minute" : age) + " ago)";
 }
 
 std::string use_lines(const access_answer& a, const access::user& user) {
@@ -76,9 +78,11 @@ std::string use_lines(const access_answer& a, const access::user& user) {
   for (const auto& use : uses_of(a, user)) {
     text += use.is_old ? "the old secret " : user.old_secret ? "the new secret " : "the secret ";
     if (use.last_used_ms != 0)
-      text += "was last used within two minutes of " + minute_in_words(use.last_used_ms, a.uses->as_of_ms) + '\n';
+      text += "was last used at about " + minute_in_words(use.last_used_ms, a.uses->as_of_ms) + '\n';
     else if (use.unused_since_ms != 0)
-      text += "has not been used since " + minute_in_words(use.unused_since_ms, a.uses->as_of_ms) + '\n';
+      text += std::string("has not been used since ") +
+              (use.is_recorded_since_creation ? "its creation at " : "the recording of uses began at ") +
+              minute_in_words(use.unused_since_ms, a.uses->as_of_ms) + '\n';
     else
       text += "has no known use\n";
   }
@@ -171,6 +175,7 @@ result<access_answer> answer_to(const access_order& order, access::access_record
 }
 
 std::string warning_of(const access_answer& a) {
+  if (a.had_one_secret) return a.order.name + " had only one secret, so nothing was revoked";
   if (const auto* set = std::get_if<access::set_limits>(&a.order.what);
       set != nullptr && !set->limits.is_none() && a.self.empty())
     return "this cluster is open, so its clients have no users; the limits apply once it is secured";

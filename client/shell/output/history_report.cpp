@@ -119,6 +119,12 @@ std::string note_on_overrides(const routing::history_setting& history, const his
          "); to include those keys, change that rule too, or remove it: cluster set history PREFIX off";
 }
 
+std::string note_on_replacement(const routing::history_setting& before, const history_rule& rule) {
+  const auto* former = routing::find_rule(before.rules, rule.prefix);
+  if (former == nullptr || *former == rule) return {};
+  return "this replaces the whole former rule, which was: " + escape_text(rule.prefix) + ' ' + routing::terms_of(*former);
+}
+
 std::string warning_on_backups(const client::cluster_overview& overview) {
   const auto last_ms = unix_ms(overview.backups.saved_until), before_ms = unix_ms(overview.backups.saved_before);
   if (last_ms == 0 || overview.standby.is_standby) return {};

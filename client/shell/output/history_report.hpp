@@ -18,6 +18,9 @@ std::vector<std::vector<cell>> rule_rows(const routing::history_setting& history
 // Says which rules take keys from this one, and treat them differently; "": there are none.
 std::string note_on_overrides(const routing::history_setting& history, const routing::history_rule& rule);
 
+// Shows the rule that this one has replaced; "": the prefix had no rule, or an equal one.
+std::string note_on_replacement(const routing::history_setting& before, const routing::history_rule& rule);
+
 // Says why some moments can be restored from no backup; "": nothing shows that.
 std::string warning_on_backups(const client::cluster_overview& overview);
 

@@ -456,6 +456,7 @@ struct json_writer {
     }
     object["items"] = std::move(items);
     if (h.has_more) object["more"] = true;
+    if (!h.note.empty()) object["note"] = h.note;
   }
   void operator()(const undo_answer& u) const { put_plan(object, u); }
   void operator()(const access_answer& a) const { put_access(object, a); }

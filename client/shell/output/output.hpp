@@ -73,7 +73,7 @@ struct settings_answer {
   bool is_change = false;  // one of them was just set
   routing::leader_setting leaders{};
   std::uint32_t replication_factor = 0;  // 0: it is not shown
-  std::string note{};                    // of a new factor that lets no node fail
+  std::string note{};                    // remarks on the change, one on each line
 };
 
 // A node leads nothing until its next start.
@@ -143,6 +143,7 @@ struct several_answer {
 struct history_answer {
   std::vector<kv::key_change> changes;
   bool has_more = false;  // it has changed before
+  std::string note{};     // of a key that is absent although its latest change has set it
 };
 
 // What differs from a former moment, or has been brought back to it.

@@ -134,6 +134,10 @@ CAF_TEST(history shows the kept revisions of absent keys) {
   CAF_CHECK_EQUAL(revisions("deleted before 100"), "876");
   CAF_CHECK_EQUAL(revisions("expired"), "10");
   CAF_CHECK_EQUAL(revisions("unknown"), "");
+  // Their deletions are no longer listed, so the last value must not pass for the present one.
+  for (const std::string key : {"deleted", "expired"})
+    CAF_CHECK(nodes.run_cli(1, {"history", key}).error.starts_with("-- " + key + " does not exist now"));
+  for (const std::string words : {"busy", "unknown", "deleted before 8"}) CAF_CHECK(!ask("history " + words).contains("note"));
 }
 
 CAF_TEST(a reader of one prefix does not keep the history of another rule) {

@@ -162,11 +162,14 @@ CAF_TEST(a secret is called unused only if all nodes have reported) {
   shop.login_since_ms = 120'000;
   a.uses = access::use_report{{60'000, 7, {{"shop", 1, 180'000}}}, 490'000};
   CAF_CHECK(has(console(shown),
-                "the old secret was last used within two minutes of 1970-01-01T00:03Z (5 minutes ago)\n"
-                "the new secret has not been used since 1970-01-01T00:02Z (6 minutes ago)\nshop comes"));
+                "the old secret was last used at about 1970-01-01T00:03Z (5 minutes ago)\n"
+                "the new secret has not been used since its creation at 1970-01-01T00:02Z (6 minutes ago)\nshop comes"));
   CAF_CHECK(has(json_line(shown), R"("old_secret_last_used":180000,"secret_unused_since":120000)"));
   a.uses->uses.latest.clear();
   CAF_CHECK(has(json_line(shown), R"("old_secret_unused_since":60000)"));
+  CAF_CHECK(has(console(shown), "the old secret has not been used since the recording of uses began at 1970-01-01T00:01Z"));
+  a.uses->as_of_ms = 130'000;
+  CAF_CHECK(has(console(shown), "00:02Z (less than a minute ago)"));
   a.uses->silent_nodes = {"n3"};
   CAF_CHECK(has(console(shown), "the new secret has no known use\nlater uses may be missing, because n3 does not report\n"));
   CAF_CHECK(has(json_line(shown), R"("silent_nodes":["n3"])") && !has(json_line(shown), "unused"));

@@ -167,3 +167,22 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("frobnicate", 1, "unknown command frobnicate; help lists all");
   check_wrong("exit now", 6, "expected end of line, found now");
 }
+
+CAF_TEST(slips in a rule of history are pointed to what was probably meant) {
+  const std::string no_time = "expected a time such as 1h, forever, revisions N or off, found end of line; ";
+  const std::string taken = " is taken for a prefix; for the keys without a rule, write: cluster set history-max-";
+  check_wrong("cluster set history revisions 5", 21, "revisions" + taken + "revisions N");
+  check_wrong("cluster set history max-revisions 100", 21, "max-revisions" + taken + "revisions N");
+  check_wrong("cluster set history 7d", 23,
+              no_time + "7d is taken for the prefix, so name a prefix before it, or for the keys without a rule write: cluster set history-max-age 7d");
+  check_wrong("cluster set history \"s/ 7d\"", 28, no_time + "all of \"s/ 7d\" is taken for the prefix, so put the time outside of the quotes");
+  const auto doubt_on = [](const std::string& words) {
+    const auto doubts = asked("cluster set " + words).doubts;
+    return doubts.empty() ? "" : doubts.front();
+  };
+  CAF_CHECK_EQUAL(doubt_on("history max-age 7d"), "max-age" + taken + "age TIME");
+  CAF_CHECK(doubt_on("history 's/*' 7d").ends_with("for all keys that start with s/, leave it out"));
+  for (const auto* words : {"history-max-age 7776000", "history s/ 7776000"})
+    CAF_CHECK(doubt_on(words).starts_with("7776000 has no unit, so it is read as milliseconds (2h "));
+  for (const auto* words : {"history s/ 7d", "history s/ 7 days", "history-max-age 0", "history-max-age 7776000ms"}) CAF_CHECK_EQUAL(doubt_on(words), "");
+}
