@@ -41,9 +41,9 @@ class backup_reader {
     order.is_for_folder = order.what == action::save && !is_at_end();
     while (!is_at_end()) {
       if (order.what == action::save && skip("full"))
-        order.full_after_ms = take_time();
+        order.full_after_ms = take_time_of_option(order);
       else if (order.what == action::save && skip("keep"))
-        order.keep_ms = take_time(/*is_age_limit=*/true);
+        order.keep_ms = take_time_of_option(order, /*is_age_limit=*/true);
       else if (order.what == action::show && skip("as"))
         order.as_of = take_moment();
       else if (order.what == action::show && skip("etcd"))
@@ -125,6 +125,8 @@ class backup_reader {
   }
 
  private:
+  static std::string named(const std::string& word) { return word.empty() ? "an empty argument" : escape_text(word); }
+
   bool is_at_end() const { return at_ == words_.size(); }
   bool is_option(backup_command::action what) const {
     const auto& word = words_[at_];
@@ -156,8 +158,17 @@ class backup_reader {
     if (const auto doubt = doubt_age_limit(text, "backups"); doubt && is_age_limit)
       throw wrong_words{"keep " + text + ' ' + *doubt};
     const auto ms = parse_duration_ms(text);
-    if (!ms || *ms <= 0) throw wrong_words{"expected a time, such as 1d, found " + escape_text(text) + advice_on_time(text)};
+    if (!ms || *ms <= 0) throw wrong_words{"expected a time, such as 1d, found " + named(text) + advice_on_time(text)};
     return static_cast<std::uint64_t>(*ms);
+  }
+
+  // Reads the time after `full` or `keep`.
+  std::uint64_t take_time_of_option(backup_command& order, bool is_age_limit = false) {
+    const auto first = at_;
+    const auto ms = take_time(is_age_limit);
+    if (const auto doubt = doubt_about_bare_time(words_[first]); at_ == first + 1 && !doubt.empty())
+      order.doubts.push_back(words_[first - 1] + ' ' + doubt);
+    return ms;
   }
 
   // Reads the rest of `as of MOMENT`, after `as`.
@@ -190,7 +201,7 @@ class backup_reader {
   }
 
   [[noreturn]] void fail(const std::string& expected) const {
-    throw wrong_words{"expected " + expected + (is_at_end() ? "" : ", found " + escape_text(words_[at_]))};
+    throw wrong_words{"expected " + expected + (is_at_end() ? "" : ", found " + named(words_[at_]))};
   }
 
   const std::vector<std::string>& words_;

@@ -35,6 +35,7 @@ struct backup_command {
   bool is_of_etcd = false;                   // also for `show`: the keys of etcd's clients
   std::string program{};                     // the version of this program
   bool omits_nothing = false;                // the file also has the keys whose rules say `no backups`
+  std::vector<std::string> doubts{};         // remarks on words that were perhaps meant otherwise
 };
 
 struct restore_command {

@@ -147,6 +147,7 @@ result<std::vector<backup::archived_file>> read_stream(const std::string& place)
 result<found_backups> look_for(const std::vector<std::string>& places, bool checks_ends) {
   std::vector<backup::archived_file> files;
   std::vector<error> failures;
+  std::vector<std::string> failed_paths;
   const auto take = [&](backup::archived_file file, bool is_in_folder) {
     const auto opened = open_backup(file);
     auto failure = opened ? std::nullopt : std::optional(opened.error());
@@ -160,6 +161,7 @@ result<found_backups> look_for(const std::vector<std::string>& places, bool chec
     // A reader's advice is to name another file, but this one was found in a folder.
     if (is_in_folder && failure->code != errc::data_corrupted) failure->message += ", or move the file away";
     failures.push_back(std::move(*failure));
+    failed_paths.push_back(std::move(file.name));
   };
   const auto on_disk = [](const std::string& path) {
     std::error_code ignored;
@@ -179,7 +181,51 @@ result<found_backups> look_for(const std::vector<std::string>& places, bool chec
       take(on_disk(place), false);
     }
   }
-  return found_backups{backup::archive(std::move(files)), std::move(failures)};
+  return found_backups{backup::archive(std::move(files)), std::move(failures), std::move(failed_paths)};
+}
+
+error with_older_kept(error why) {
+  why.message += "; until then older backups are kept";
+  return why;
+}
+
+// Returns the fault of an unreadable full backup that would make the file `oldest` outdated. Only its name shows its moment.
+std::optional<error> why_held_back(const found_backups& looked, const backup::file_head& oldest, std::uint64_t kept_from_ms) {
+  const auto newest_name = backup::name_of({.kind = backup::file_kind::full, .as_of = timestamp_at(kept_from_ms)});
+  for (std::size_t i = 0; i < looked.unreadable.size(); ++i) {
+    const auto name = std::filesystem::path(looked.unreadable_paths[i]).filename().string();
+    if (name.find(".full.") != std::string::npos && name > backup::name_of(oldest) && name <= newest_name)
+      return with_older_kept(looked.unreadable[i]);
+  }
+  return std::nullopt;
+}
+
+// Returns nullopt if the file cannot be read, or is from a rescue.
+std::optional<backup::file_head> head_of_backup(const std::string& path) {
+  auto opened = open_backup({.name = path});
+  if (!opened || opened->head.kind == backup::file_kind::rescue) return std::nullopt;
+  return std::move(opened->head);
+}
+
+// Whether a folder with the earlier backup would accept the later one.
+bool is_continued_by(const backup::file_head& earlier, const backup::file_head& later) {
+  return backup::archive(std::vector{backup::archived_file{.head = earlier}}).next_head(later).has_value();
+}
+
+std::optional<error> delete_oldest(const backup::archive& found, const std::vector<std::size_t>& outdated) {
+  // Reading its head has not shown whether the rest is whole.
+  const auto oldest_kept = outdated.size();
+  if (const auto verified = verify_files(found, {oldest_kept}); !verified) return with_older_kept(verified.error());
+  // The newest file goes first, so that an interruption leaves no gap.
+  for (auto file = outdated.rbegin(); file != outdated.rend(); ++file) {
+    const auto& name = found.files()[*file].name;
+    if (::unlink(name.c_str()) != 0 && errno != ENOENT)
+      return error{errc::internal, "the outdated backup " + escape_text(name) + " cannot be deleted: " + std::strerror(errno) +
+                                       "; check the folder's permissions"};
+  }
+  say("deleted " + number_of(outdated.size(), "outdated file") + "; the folder now begins with " +
+      escape_text(found.files()[oldest_kept].name));
+  return std::nullopt;
 }
 
 }  // namespace
@@ -227,23 +273,27 @@ std::optional<error> delete_outdated(const std::string& folder, std::uint64_t no
   if (!looked) return looked.error();
   const auto& found = looked->archive;
   const auto outdated = found.outdated(now_ms, keep_ms);
-  if (outdated.empty()) return std::nullopt;
-  // Reading its head has not shown whether the rest is whole.
-  const auto oldest_kept = outdated.size();
-  if (const auto verified = verify_files(found, {oldest_kept}); !verified) {
-    auto why = verified.error();
-    why.message += "; until then older backups are kept";
-    return why;
-  }
-  // The newest file goes first, so that an interruption leaves no gap.
-  for (auto file = outdated.rbegin(); file != outdated.rend(); ++file) {
-    const auto& name = found.files()[*file].name;
-    if (::unlink(name.c_str()) != 0 && errno != ENOENT)
-      return error{errc::internal, "the outdated backup " + escape_text(name) + " cannot be deleted: " + std::strerror(errno) +
-                                       "; check the folder's permissions"};
-  }
-  say("deleted " + number_of(outdated.size(), "outdated file") + "; the folder now begins with " +
-      escape_text(found.files()[oldest_kept].name));
+  if (!outdated.empty())
+    if (auto failure = delete_oldest(found, outdated)) return failure;
+  if (found.files().empty() || keep_ms > now_ms) return std::nullopt;
+  return why_held_back(*looked, found.files()[outdated.size()].head, now_ms - keep_ms);
+}
+
+std::optional<error> preserve_former(new_file& file, const std::string& place, const backup::file_head& head) {
+  std::error_code ignored;
+  if (place == "-" || !std::filesystem::is_regular_file(place, ignored) || std::filesystem::file_size(place, ignored) == 0)
+    return std::nullopt;
+  const auto former = head_of_backup(place);
+  if (former && is_continued_by(*former, head)) return std::nullopt;
+  const auto aside = file.set_former_aside([&](const std::string& path) {
+    const auto kept = head_of_backup(path);
+    return former && kept && backup::is_same_cluster(*kept, *former) && is_continued_by(*kept, *former);
+  });
+  if (!aside) return aside.error();
+  if (!aside->empty())
+    say(escape_text(place) +
+        (former ? " held a backup of another cluster or prefix" : " held no usable backup, but other data") +
+        ", which is now in " + escape_text(*aside));
   return std::nullopt;
 }
 

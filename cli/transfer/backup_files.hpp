@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/transfer/new_file.hpp"
 #include "persistence/backup/archive.hpp"
 #include "persistence/backup/backup_file.hpp"
 #include "persistence/backup/saved_state.hpp"
@@ -22,6 +23,7 @@ bool is_folder(const std::string& path);
 struct found_backups {
   backup::archive archive;
   std::vector<error> unreadable;  // of files whose beginnings can't be read: one line each, with the name and what to do
+  std::vector<std::string> unreadable_paths;  // in the same order
 };
 result<found_backups> look_for_backups(const std::vector<std::string>& places);
 // Also counts a file as unreadable if its end is missing or damaged.
@@ -43,5 +45,10 @@ result<verified_files> verify_files(const backup::archive& found, const std::vec
 // Deletes the files in the folder that are not needed for any moment of the last `keep_ms`, and says so. Keeps all of them,
 // and returns why, while the full backup that would then be the oldest is damaged.
 std::optional<error> delete_outdated(const std::string& folder, std::uint64_t now_ms, std::uint64_t keep_ms);
+
+// Renames the file at `place`, and says so, unless the new backup with this head supersedes it. The command may have reached
+// the wrong cluster, or a new and empty one, whose backup must not destroy the only good one. Of the renamed files, the newest
+// of each cluster and prefix stays.
+std::optional<error> preserve_former(new_file& file, const std::string& place, const backup::file_head& head);
 
 }  // namespace kahuna::cli

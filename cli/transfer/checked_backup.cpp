@@ -17,8 +17,12 @@ namespace kahuna::cli {
 result<checked_backup> checked_backup::open(const std::vector<std::string>& places, timestamp as_of) {
   auto found = find_backups(places);
   if (!found) return found.error();
+  return open(std::move(*found), as_of);
+}
+
+result<checked_backup> checked_backup::open(backup::archive found, timestamp as_of) {
   checked_backup opened;
-  opened.found_ = std::move(*found);
+  opened.found_ = std::move(found);
   opened.as_of_ = as_of;
   const auto& files = opened.found_.files();
   for (std::size_t file = 0; file < files.size(); ++file)
@@ -171,7 +175,6 @@ result<checked_backup::description> checked_backup::describe_rescue() const {
   if (!undecided.empty())
     lines.push_back("transactions on these keys may have committed, which no file shows; their former values are restored: " +
                     joined(undecided));
-  lines.emplace_back("lost nodes must never serve again: delete their data directories before you start them");
   return description{std::move(lines), is_incomplete};
 }
 

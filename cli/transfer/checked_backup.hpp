@@ -30,6 +30,7 @@ class checked_backup {
   // `as_of` 0: the latest moment. With files of a rescue, backups supply the partitions that these files lack or have in an
   // older state. Errors: invalid_argument (the moment is not covered, the files do not belong together), data_corrupted.
   static result<checked_backup> open(const std::vector<std::string>& places, timestamp as_of);
+  static result<checked_backup> open(backup::archive found, timestamp as_of);
 
   bool is_rescue() const { return !rescued_.empty(); }
   // The head of the file whose settings apply: the newest one, or the first that ends at or after the chosen moment.

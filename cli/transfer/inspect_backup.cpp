@@ -1,4 +1,5 @@
 // `backup list`, `backup verify` and `backup show`, which need no cluster.
+#include <algorithm>
 #include <cstdio>
 #include <iostream>
 #include <iterator>
@@ -10,6 +11,7 @@
 #include "cli/progress.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
+#include "cli/transfer/checked_backup.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
@@ -55,7 +57,34 @@ std::string summary_of(const backup::archive& found) {
          shown_bytes(bytes) + (rescued.empty() ? "" : "; " + rescued);
 }
 
+transfer_report show_keys(const backup::key_source& stored, const backup_command& order) {
+  const auto keys = order.is_of_etcd ? backup::with_values(stored) : stored;
+  std::uint64_t count = 0;
+  for (;;) {
+    const auto key = keys();
+    if (!key) return ended_by(key.error());
+    if (*key == nullptr) break;
+    if (!(*key)->key.starts_with(order.prefix)) continue;
+    if (!(std::cout << write_key_line(**key))) return {"cannot write the output", false};
+    ++count;
+  }
+  std::cout << std::flush;
+  return {number_of(count, "key"), true};
+}
+
+transfer_report show_rescued(const backup::archive& found, const backup_command& order) {
+  const auto rescued = checked_backup::open(found, order.as_of);
+  if (!rescued) return ended_by(rescued.error());
+  const auto described = rescued->describe_rescue();
+  if (!described) return ended_by(described.error());
+  for (const auto& line : described->lines) say(line);
+  const auto state = rescued->state(order.prefix);
+  return state ? show_keys(order.is_of_etcd ? state->etcd : state->keys, order) : ended_by(state.error());
+}
+
 transfer_report show_state(const backup::archive& found, const backup_command& order) {
+  const auto is_rescued = [](const auto& file) { return file.head.kind == backup::file_kind::rescue; };
+  if (!found.files().empty() && std::ranges::all_of(found.files(), is_rescued)) return show_rescued(found, order);
   auto chain = found.files_for(order.as_of);
   if (!chain) return ended_by(chain.error());
   const auto shown = order.is_of_etcd ? range_set() : range_set{range_of_prefix(order.prefix)};
@@ -65,18 +94,7 @@ transfer_report show_state(const backup::archive& found, const backup_command& o
   const auto which = order.is_of_etcd ? backup::saved_keys::etcd : backup::saved_keys::own;
   const auto state =
       std::make_shared<backup::saved_state>(opener_of(found, std::move(*chain)), files, order.as_of, order.prefix, which);
-  const backup::key_source stored = [state] { return state->next(); };
-  const auto keys = order.is_of_etcd ? backup::with_values(stored) : stored;
-  std::uint64_t count = 0;
-  for (;;) {
-    const auto key = keys();
-    if (!key) return ended_by(key.error());
-    if (*key == nullptr) break;
-    if (!(std::cout << write_key_line(**key))) return {"cannot write the output", false};
-    ++count;
-  }
-  std::cout << std::flush;
-  return {number_of(count, "key"), true};
+  return show_keys([state] { return state->next(); }, order);
 }
 
 // Reports on files that can be read, after a line for each fault.

@@ -82,7 +82,8 @@ result<std::unique_ptr<new_file>> new_file::create(const std::string& path) {
 result<std::unique_ptr<new_file>> new_file::create_beside(const std::string& path) {
   auto unfinished = path + std::string(backup::unfinished_ending);
   int opened = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, for_owner_alone);
-  if (opened < 0) return unwritable(unfinished);
+  // A missing folder is no fault of the temporary name.
+  if (opened < 0) return unwritable(errno == ENOENT || errno == ENOTDIR ? path : unfinished);
   const bool is_locked = ::flock(opened, LOCK_EX | LOCK_NB) == 0;
   if (is_locked ? !has_name(opened, unfinished) : errno == EWOULDBLOCK) {
     ::close(opened);
@@ -118,9 +119,14 @@ std::optional<error> new_file::keep() {
   return sync_folder_of(path_);
 }
 
-result<std::string> new_file::set_former_aside() {
+result<std::string> new_file::set_former_aside(const std::function<bool(const std::string& path)>& may_overwrite) {
   if (unfinished_.empty()) return std::string();
   auto aside = path_ + ".replaced";
+  struct stat found{};
+  for (int number = 2; ::lstat(aside.c_str(), &found) == 0; ++number) {
+    if (S_ISREG(found.st_mode) && may_overwrite(aside)) break;
+    aside = path_ + ".replaced." + std::to_string(number);
+  }
   if (::rename(path_.c_str(), aside.c_str()) != 0) return unwritable(aside);
   return aside;
 }

@@ -1,6 +1,7 @@
 // Writes the files of backups, so that neither a crash nor a second writer harms an existing one.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,8 +25,9 @@ class new_file {
   std::optional<error> write(std::string_view bytes);
   // Gives the file its name. Without this call the destructor deletes it.
   std::optional<error> keep();
-  // Renames the file that keep() would replace. Returns its new path, or "" if keep() replaces nothing.
-  result<std::string> set_former_aside();
+  // Renames the file that keep() would replace, to the first of PATH.replaced, PATH.replaced.2 and so on that is free or may
+  // be overwritten. Returns its new path, or "" if keep() replaces nothing.
+  result<std::string> set_former_aside(const std::function<bool(const std::string& path)>& may_overwrite);
 
  private:
   new_file(int descriptor, std::string path, std::string unfinished)

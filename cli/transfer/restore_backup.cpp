@@ -147,9 +147,11 @@ class full_restore {
       return {"this cluster is a standby; add follow to keep it current, or open it: cluster promote", false};
     partitions_ = static_cast<std::uint32_t>(before->size());
     if (const auto why = why_too_large(value_bytes_max(*before))) return ended_by(*why);
-    if (const auto refused = close_for_restore(
-            connection_, *before,
-            "everything can be restored only into an empty one; to restore a part: restore FILE by prefix PREFIX"))
+    const std::string advice = from_.is_rescue()
+                                   ? "to add the keys that it lacks: kahuna-cli backup show FILE | kahuna-cli import - nx"
+                                   : "to restore a part: restore FILE by prefix PREFIX";
+    if (const auto refused =
+            close_for_restore(connection_, *before, "everything can be restored only into an empty one; " + advice))
       return *refused;
     // While the cluster is closed, it answers only this client.
     const auto now = connection_.read_clock();
@@ -160,6 +162,7 @@ class full_restore {
                   ", later than the cluster's clock; set the clocks of its machines",
               false};
     }
+    if (from_.is_rescue()) say("lost nodes must never serve again: delete their data directories before you start them");
     auto done = write_state(stop_signals());
     if (done.is_complete) done = write_settings(std::move(done));
     if (!done.is_complete)

@@ -24,6 +24,7 @@
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/etcd_reading.hpp"
 #include "client/shell/full_backup.hpp"
+#include "client/shell/language/argument_reader.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/routing/history_rules.hpp"
@@ -50,11 +51,14 @@ class saver {
   saver(client::client& connection, const backup_command& order) : connection_(connection), order_(order) {}
 
   transfer_report run() {
+    for (const auto& doubt : order_.doubts) say(doubt);
     const bool is_in_folder = is_folder(order_.place);
     if (order_.is_for_folder && !is_in_folder)
       return {escape_text(order_.place) +
                   " is not a folder, which full and keep need; make the folder first (is a disk not mounted?)",
               false};
+    if (order_.place.ends_with('/') && !is_in_folder)
+      return {escape_text(order_.place) + " is not a folder; make the folder first (is a disk not mounted?)", false};
     if (is_other_file(order_.place))
       return {escape_text(order_.place) + " exists and is not a backup; name another file, or delete this one first", false};
     // The mode is read before the moment is chosen.
@@ -90,7 +94,7 @@ class saver {
     if (!head) return ended_by(head.error());
     // Outdated files go first, since the new one may need their space. The earlier of two clocks deletes less.
     const auto now_ms = std::min(unix_ms(*now), unix_now_ms());
-    if (order_.keep_ms != 0 && !found.outdated(now_ms, order_.keep_ms).empty())
+    if (order_.keep_ms != 0 && (!found.outdated(now_ms, order_.keep_ms).empty() || !looked->unreadable.empty()))
       why_undeleted_ = delete_outdated(order_.place, now_ms, order_.keep_ms);
     if (head->kind == file_kind::full) return save_full(*head, {}, order_.place);
     // The next file needs a later moment of the cluster's clock.
@@ -203,12 +207,22 @@ class saver {
       (*keys)->change_limit(leave_time_to_others(pace, (*keys)->reading_ahead()));
     }
     const auto count = lines.lines();
-    // Probably a misspelt prefix.
-    if (count == 0 && !head.prefix.empty() && is_file(place))
-      return {"no key starts with " + escape_text(head.prefix) + ", so " + escape_text(place) +
-                  " stays as it was; correct the prefix, or name a new file",
-              false};
+    const bool is_prefix_unused = count == 0 && !head.prefix.empty();
+    if (auto why = is_prefix_unused ? why_no_empty_backup(head.prefix, place) : std::nullopt) return {std::move(*why), false};
+    if (is_prefix_unused && head.omitted.empty())
+      say("no key starts with " + escape_text(head.prefix) + ", so the backup is empty; check the prefix");
     return finish(lines, **file, head, number_of(count, "key"), head.users_version != 0);
+  }
+
+  // A prefix that no key has is probably misspelt, or is a time without its option.
+  static std::optional<std::string> why_no_empty_backup(const std::string& prefix, const std::string& place) {
+    const auto shown = escape_text(prefix);
+    if (is_time_with_unit(prefix))
+      return shown + " is taken for a prefix, but no key starts with it, so no backup was written; to keep the backups in a " +
+             "folder for that time, write: keep " + shown;
+    if (!is_file(place)) return std::nullopt;
+    return "no key starts with " + shown + ", so " + escape_text(place) +
+           " stays as it was; correct the prefix, or name a new file";
   }
 
   static bool is_file(const std::string& place) {
@@ -225,13 +239,6 @@ class saver {
     std::string begin(zstd_mark.size(), '\0');
     std::ifstream(place, std::ios::binary).read(begin.data(), static_cast<std::streamsize>(begin.size()));
     return begin != zstd_mark;
-  }
-
-  // Whether the place is a file with a backup that a folder would not continue with this one.
-  static bool is_from_other_source(const std::string& place, const file_head& head) {
-    if (!is_file(place)) return false;
-    const auto looked = look_for_backups({place});
-    return looked && !looked->archive.next_head(head);
   }
 
   // Writes this page and all further ones.
@@ -368,13 +375,7 @@ class saver {
     if (with_users)
       if (auto failure = lines.put(backup::file_line(users_))) return ended_by(*failure);
     if (auto failure = lines.finish()) return ended_by(*failure);
-    // The command may have reached the wrong cluster, or a new and empty one, whose backup must not destroy the only good one.
-    if (is_from_other_source(order_.place, head)) {
-      const auto aside = file.set_former_aside();
-      if (!aside) return ended_by(aside.error());
-      if (!aside->empty())
-        say(escape_text(order_.place) + " held a backup of another cluster or prefix, which is now in " + escape_text(*aside));
-    }
+    if (auto failure = preserve_former(file, order_.place, head)) return ended_by(*failure);
     if (auto failure = file.keep()) return ended_by(*failure);
     if (head.prefix.empty())
       client::wait_for<kv::operation_response>([&](auto done) { connection_.submit(note_of_backup(head), std::move(done)); });
@@ -382,7 +383,9 @@ class saver {
                               : head.lacks_users ? ", without users and roles (only an administrator may save them)"
                                                  : "";
     const auto omitted = head.omitted.empty() ? "" : ", without " + backup::name_keys(head.omitted) + " (no backups)";
-    return {what + users + omitted + ", as of " + moment_in_words(head.as_of) + (path_ == "-" ? "" : ", in " + path_), true};
+    const auto prefix = head.prefix.empty() ? "" : " under the prefix " + escape_text(head.prefix);
+    return {what + prefix + users + omitted + ", as of " + moment_in_words(head.as_of) + (path_ == "-" ? "" : ", in " + path_),
+            true};
   }
 
   client::client& connection_;

@@ -29,9 +29,25 @@ bool is_successor(const file_head& earlier, const file_head& later) {
          later.restored_from >= earlier.as_of;
 }
 
+std::string scope_of(const file_head& head) {
+  return head.prefix.empty() ? "all keys" : "the prefix " + printable(head.prefix);
+}
+
 error mixed(const archived_file& one, const archived_file& other) {
-  return {errc::invalid_argument, printable(one.name) + " and " + printable(other.name) +
-                                      " are from different clusters or prefixes; use a separate folder for each"};
+  auto text = printable(one.name) + " and " + printable(other.name) + " are";
+  const bool is_of_one_cluster = is_same_cluster(one.head, other.head);
+  if (!is_of_one_cluster) text += " from different clusters";
+  if (one.head.prefix != other.head.prefix)
+    text +=
+        (is_of_one_cluster ? " backups of " : ", and are backups of ") + scope_of(one.head) + " and of " + scope_of(other.head);
+  return {errc::invalid_argument, text + "; use a separate folder for each"};
+}
+
+// Says how the source of a stored file differs from that of the next backup.
+std::string contrast(const file_head& stored, const file_head& next) {
+  if (stored.prefix == next.prefix) return " is from another cluster";
+  return (is_same_cluster(stored, next) ? " is a backup of " : " is from another cluster, and is a backup of ") +
+         scope_of(stored) + ", but this command saves " + scope_of(next);
 }
 
 std::string in_words(const std::vector<covered_span>& spans) {
@@ -207,7 +223,7 @@ result<file_head> archive::next_head(file_head head) const {
     return error{errc::invalid_argument,
                  name + (is_formed_again ? " is from an earlier cluster, and was not restored into this one; restore the "
                                            "folder first, or give this cluster a new folder"
-                                         : " is from another cluster or prefix; use a separate folder for each")};
+                                         : contrast(last->head, head) + "; use a separate folder for each")};
   }
   if (head.as_of < last->head.as_of)
     return error{errc::invalid_argument, "the cluster's clock shows " + in_words(head.as_of) +

@@ -460,7 +460,9 @@ file_reader::file_reader(source next, std::size_t text_bytes_max)
 file_reader::~file_reader() = default;
 
 error file_reader::damaged(const std::string& what) const {
-  return {errc::data_corrupted, "the backup is damaged at byte " + std::to_string(offset_) + ": " + what};
+  // A checksum covers a whole frame, so only the beginning of that frame is known.
+  const auto where = offset_ == 0 ? "" : " after byte " + std::to_string(offset_);
+  return {errc::data_corrupted, "the backup is damaged" + where + ": " + what};
 }
 
 // Unpacks the next frame. Returns false at the end of the file.

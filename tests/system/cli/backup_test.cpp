@@ -270,7 +270,7 @@ CAF_TEST(a lost cluster comes back from an archive in another size) {
     return found;
   }();
   std::filesystem::resize_file(newest, std::filesystem::file_size(newest) - 1);
-  CAF_CHECK(has(larger.cli({"restore", archive}, "", 1), "damaged at byte"));
+  CAF_CHECK(has(larger.cli({"restore", archive}, "", 1), "the backup is damaged"));
   std::filesystem::remove(newest);
   // What is left has everything up to the file before.
   const auto command = "restore";
@@ -298,7 +298,7 @@ CAF_TEST(damaged files do not stop backups) {
   const auto changes = back_up("b", "1 change, as of ");
   back_up("c", "1 change, as of ");
   cut_short(changes);
-  const auto before_next = "data_corrupted: " + changes + ": the backup is damaged at byte 0";
+  const auto before_next = "data_corrupted: " + changes + ": the backup is damaged: ";
   back_up("d", before_next);
   CAF_CHECK(has(here.cli({"backup", "list", archive}, "", 1), before_next));
   CAF_CHECK(has(here.cli({"backup", "verify", archive}, "", 1), before_next));
@@ -611,10 +611,56 @@ CAF_TEST(a backup of another cluster or prefix does not destroy a file) {
     CAF_CHECK(has(old.cli({"backup", file, "a"}), "which is now in " + aside));
     CAF_CHECK(has(old.cli({"backup", "show", aside}), "2 keys"));
     old.cli({"backup", file});
+    CAF_CHECK(has(old.cli({"backup", "show", aside + ".2"}), "1 key"));
   }
   served empty(one_node);
   for (int round = 0; round < 2; ++round) empty.cli({"backup", file});
   CAF_CHECK(has(empty.cli({"backup", "show", aside}), "2 keys"));
+}
+
+CAF_TEST(slips in the commands for backups and history draw remarks) {
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  served here(one_node);
+  here.cli({"set", "a/1", "1"});
+  CAF_CHECK(has(here.cli({"backup", archive, "14d"}, "", 1), "write: keep 14d"));
+  CAF_CHECK(has(here.cli({"backup", archive, "keep", "7776000"}), "keep 7776000 has no unit"));
+  const auto mistyped = here.cli({"backup", archive + "/part", "b/"});
+  CAF_CHECK(has(mistyped, "no key starts with b/") && has(mistyped, "0 keys under the prefix b/"));
+  CAF_CHECK(has(here.cli({"backup", archive + "/missing/"}, "", 1), "missing/ is not a folder"));
+  here.cli({"set", "14d", "1"});
+  CAF_CHECK(has(here.cli({"backup", archive + "/days", "14d"}), "1 key under the prefix 14d"));
+
+  CAF_REQUIRE(eventually(
+      milliseconds(60'000), [&] { return here.as_json("cluster set history c/ 1m no backups")["status"] == "set"; },
+      milliseconds(50)));
+  CAF_CHECK(has(here.cli({"cluster", "set", "history", "c/", "revisions", "5"}), "former rule, which was: c/ 1m no backups\n"));
+  CAF_CHECK(has(here.cli({"cluster", "set", "history", "max-age", "7d"}), "\n-- to remove this rule again: "));
+
+  here.cli({"user", "add", "shop", "with", "secret"});
+  here.cli({"user", "add-secret", "shop"});
+  CAF_CHECK(here.cli({"user", "revoke-secret", "shop", "old"}).find("nothing") == std::string::npos);
+  CAF_CHECK(has(here.cli({"user", "revoke-secret", "shop", "old"}), "-- shop had only one secret, so nothing was revoked"));
+}
+
+CAF_TEST(the keys of a second cluster are added without harm to the first) {
+  const temporary_directory folder;
+  const auto rescued = (folder.path() / "n1.rescue").string();
+  {
+    served second(one_node);
+    second.cli({}, "set both second\nset stray 1\nlock job ex 1h\netcd set e 1\n");
+    second.nodes.kill_all();
+    CAF_REQUIRE_EQUAL(save_stopped(second.nodes, 1, rescued).status, 0);
+  }
+  served first(one_node);
+  first.cli({}, "set both first\nset own 1\n");
+  const auto refused = first.cli({"restore", rescued}, "", 1);
+  CAF_CHECK(has(refused, "import - nx") && refused.find("data directories") == std::string::npos);
+  CAF_CHECK(has(first.cli({"backup", "show", rescued, "st"}), ": 1 key\n"));
+  first.cli({"import", "-", "nx"}, first.nodes.run_cli(1, {"backup", "show", rescued}).output);
+  CAF_CHECK_EQUAL(first.keys(), "both=first\nown=1\nstray=1\n");
+  first.cli({"etcd", "import", "-", "nx"}, first.nodes.run_cli(1, {"backup", "show", rescued, "etcd"}).output);
+  CAF_CHECK_EQUAL(first.as_json("etcd get e").value("value", ""), "1");
 }
 
 CAF_TEST(a shorter keep frees a full disk) {
@@ -738,7 +784,8 @@ CAF_TEST(the commands of the manual keep encrypted copies and restore them) {
   served here(one_node);
   CAF_CHECK(has(shell(here, blocks[4]), "3 keys restored"));
   CAF_CHECK_EQUAL(here.keys(), old.keys());
-  CAF_CHECK(has(shell(here, "! cat backup/*.zst | head -c -1 | kahuna-cli restore - by prefix '' yes"), "is damaged at byte"));
+  CAF_CHECK(
+      has(shell(here, "! cat backup/*.zst | head -c -1 | kahuna-cli restore - by prefix '' yes"), "the backup is damaged"));
 }
 
 // KAHUNA_FULL=1: as the timer does it, once a minute.

@@ -108,11 +108,11 @@ CAF_TEST(each damaged file is named and the whole ones are found) {
   const auto listed = look(list, folder.path());
   CAF_CHECK(!listed.is_complete);
   CAF_CHECK(has(listed.summary, "data_corrupted: " + first +
-                                    ": the backup is damaged at byte 0: it ends too early; "
+                                    ": the backup is damaged: it ends too early; "
                                     "put a whole copy in its place, or move the file away\n"));
   CAF_CHECK(
       has(listed.summary, foreign + ": this is no backup; name a file that \"backup\" has written, or move the file away\n"));
-  CAF_CHECK(has(listed.summary, deep + ": the backup is damaged at byte "));
+  CAF_CHECK(has(listed.summary, deep + ": the backup is damaged after byte "));
   CAF_CHECK(has(listed.summary, "1 full backup, 1 file of changes"));
   const auto verified = look(verify, folder.path());
   CAF_CHECK(!verified.is_complete);
@@ -166,12 +166,14 @@ CAF_TEST(old backups stay until the full one after them is known to be whole) {
 
   // Damaged after its head.
   cut_short(second);
-  CAF_CHECK(has(clean_up(37), second + ": the backup is damaged at byte "));
+  CAF_CHECK(has(clean_up(37), second + ": the backup is damaged after byte "));
   CAF_CHECK(has(clean_up(37), "; until then older backups are kept"));
   CAF_CHECK_EQUAL(folder.count(), 5u);
   // Damaged in its head.
   fs::resize_file(second, 10);
-  CAF_CHECK_EQUAL(clean_up(37), "");
+  CAF_CHECK_EQUAL(clean_up(35), "");
+  CAF_CHECK(has(clean_up(37), second + ": the backup is damaged: "));
+  CAF_CHECK(has(clean_up(37), "; until then older backups are kept"));
   CAF_CHECK_EQUAL(folder.count(), 5u);
 
   fs::copy_file(whole, second, fs::copy_options::overwrite_existing);
@@ -232,4 +234,50 @@ CAF_TEST(links and pipes are written through) {
   std::string received(10, '\0');
   CAF_CHECK_EQUAL(::read(reader, received.data(), received.size()), 5);
   ::close(reader);
+}
+
+CAF_TEST(the newest backup of each cluster and prefix survives in place of one file) {
+  const archive_folder folder;
+  const auto path = folder.path() + "/one";
+  std::uint64_t hour = 0;
+  const auto save = [&](std::uint64_t formed_at_ms, const std::string& prefix) {
+    const backup::file_head head{
+        .cluster = "00ff", .prefix = prefix, .partitions = 1, .as_of = at_hour(++hour), .formed_at_ms = formed_at_ms};
+    const auto file = new_file::create(path);
+    CAF_REQUIRE(file.has_value());
+    backup::file_writer lines(head, [&](std::string_view bytes) { return (*file)->write(bytes); });
+    CAF_REQUIRE(!lines.finish() && !preserve_former(**file, path, head) && !(*file)->keep());
+  };
+  const auto hour_in = [&](const std::string& ending) -> std::uint64_t {
+    const auto found = find_backups({path + ending});
+    return found ? (unix_ms(found->files().front().head.as_of) - first_ms) / hour_ms : 0;
+  };
+  // The node comes back empty twice. The first time, it does not know yet when its cluster was formed.
+  const auto third_ms = first_ms + 3 * hour_ms + 1;
+  for (const auto formed_at_ms : {first_ms, first_ms, std::uint64_t{0}, third_ms}) save(formed_at_ms, "");
+  CAF_CHECK_EQUAL(hour_in(".replaced"), 2u);
+  CAF_CHECK_EQUAL(hour_in(".replaced.2"), 3u);
+  // A job that alternates needs one file for each prefix.
+  for (int round = 0; round < 3; ++round)
+    for (const auto* prefix : {"services/", "config/"}) save(third_ms, prefix);
+  CAF_CHECK_EQUAL(hour_in(".replaced"), 2u);
+  CAF_CHECK_EQUAL(hour_in(".replaced.3"), 4u);
+  CAF_CHECK_EQUAL(hour_in(".replaced.4"), 9u);
+  CAF_CHECK_EQUAL(hour_in(".replaced.5"), 8u);
+  CAF_CHECK_EQUAL(folder.count(), 6u);
+  // Nothing shows that a file without a readable head is superseded.
+  fs::resize_file(path, 10);
+  save(third_ms, "config/");
+  CAF_CHECK_EQUAL(fs::file_size(path + ".replaced.6"), 10u);
+}
+
+CAF_TEST(a refused folder says whether the cluster or the prefix differs) {
+  const backup::archive found(std::vector{backup::archived_file{"f", {.cluster = "01", .prefix = "14d", .as_of = at_hour(0)}}});
+  const auto refusal = [&](const std::string& cluster, const std::string& prefix) {
+    return found.next_head({.cluster = cluster, .prefix = prefix, .as_of = at_hour(1)}).error().message;
+  };
+  CAF_CHECK(has(refusal("01", ""), "f is a backup of the prefix 14d, but this command saves all keys; "));
+  CAF_CHECK(has(refusal("02", "14d"), "f is from another cluster; "));
+  CAF_CHECK(
+      has(refusal("02", "a/"), "another cluster, and is a backup of the prefix 14d, but this command saves the prefix a/"));
 }
