@@ -328,10 +328,14 @@ void session::remark_access(const answer& a) {
   if (const auto* told = std::get_if<access_answer>(&a.what); told != nullptr && style_.is_for_terminal)
     for (const auto& text : {rights_left(*told), openness_warning_of(*told)})
       if (!text.empty()) *asides_ << "-- " << text << std::endl;
-  const auto show_note = [&](const auto* changed) {
-    if (changed == nullptr || style_.format == output_format::json) return;
-    std::istringstream lines(changed->note);
+  const auto show_lines = [&](const std::string& text) {
+    if (style_.format == output_format::json) return;
+    std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) *asides_ << "-- " << line << std::endl;
+  };
+  if (const auto* told = std::get_if<access_answer>(&a.what)) show_lines(use_lines(*told));
+  const auto show_note = [&](const auto* changed) {
+    if (changed != nullptr) show_lines(changed->note);
   };
   show_note(std::get_if<change_answer>(&a.what));
   show_note(std::get_if<settings_answer>(&a.what));

@@ -71,26 +71,6 @@ std::string minute_in_words(std::uint64_t unix_ms, std::uint64_t now_ms) {
   return format_utc(unix_ms, "%Y-%m-%dT%H:%MZ") + " (" + (minutes == 0 ? "less than a minute" : age) + " ago)";
 }
 
-std::string use_lines(const access_answer& a, const access::user& user) {
-  if (!access::has_secret(user)) return {};
-  if (!a.uses) return "the last use of a secret is unknown, because a node runs an older release or has just started\n";
-  std::string text;
-  for (const auto& use : uses_of(a, user)) {
-    text += use.is_old ? "the old secret " : user.old_secret ? "the new secret " : "the secret ";
-    if (use.last_used_ms != 0)
-      text += "was last used at about " + minute_in_words(use.last_used_ms, a.uses->as_of_ms) + '\n';
-    else if (use.unused_since_ms != 0)
-      text += std::string("has not been used since ") +
-              (use.is_recorded_since_creation ? "its creation at " : "the recording of uses began at ") +
-              minute_in_words(use.unused_since_ms, a.uses->as_of_ms) + '\n';
-    else
-      text += "has no known use\n";
-  }
-  if (const auto& silent = a.uses->silent_nodes; !silent.empty())
-    text += "later uses may be missing, because " + joined(silent) + (silent.size() == 1 ? " does" : " do") + " not report\n";
-  return text;
-}
-
 void put_user_with_uses(json::value& object, const access_answer& a, const access::user& user) {
   json::put_user(object, a.record, user);
   for (const auto& use : uses_of(a, user)) {
@@ -199,6 +179,28 @@ std::string rights_left(const access_answer& a) {
   return taken->from + (texts.empty() ? " has no rights of its own left" : " still has: " + joined(texts));
 }
 
+std::string use_lines(const access_answer& a) {
+  if ((a.order.view != access_view::user && a.order.view != access_view::self) || a.order.name.empty()) return {};
+  const auto user = user_of(a);
+  if (!access::has_secret(user)) return {};
+  if (!a.uses) return "the last use of a secret is unknown, because a node runs an older release or has just started\n";
+  std::string text;
+  for (const auto& use : uses_of(a, user)) {
+    text += use.is_old ? "the old secret " : user.old_secret ? "the new secret " : "the secret ";
+    if (use.last_used_ms != 0)
+      text += "was last used at about " + minute_in_words(use.last_used_ms, a.uses->as_of_ms) + '\n';
+    else if (use.unused_since_ms != 0)
+      text += std::string("has not been used since ") +
+              (use.is_recorded_since_creation ? "its creation at " : "the recording of uses began at ") +
+              minute_in_words(use.unused_since_ms, a.uses->as_of_ms) + '\n';
+    else
+      text += "has no known use\n";
+  }
+  if (const auto& silent = a.uses->silent_nodes; !silent.empty())
+    text += "later uses may be missing, because " + joined(silent) + (silent.size() == 1 ? " does" : " do") + " not report\n";
+  return text;
+}
+
 std::string openness_warning_of(const access_answer& a) {
   const auto& what = a.order.what;
   const bool lets_in = std::holds_alternative<access::add_user>(what) || std::holds_alternative<access::give_rights>(what) ||
@@ -216,7 +218,7 @@ std::string access_table(const access_answer& a, bool is_coloured) {
     case access_view::self: {
       if (a.order.name.empty()) return {};
       const auto user = user_of(a);
-      return rights_table(json::rights_of(a.record, user), user.name, is_coloured) + use_lines(a, user);
+      return rights_table(json::rights_of(a.record, user), user.name, is_coloured);
     }
     case access_view::users:
       return users_table(a.record, is_coloured);

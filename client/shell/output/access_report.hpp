@@ -35,6 +35,9 @@ std::string warning_of(const access_answer& a);
 // Returns the rights left after a revocation, which also removes narrower rights. Empty for other changes.
 std::string rights_left(const access_answer& a);
 
+// Says when the shown user's secrets were last used, in whole lines. They are remarks, because scripts read the released table.
+std::string use_lines(const access_answer& a);
+
 // Warns on an open cluster, if the answer adds a user or gives rights, that strangers can do the same, and that such changes
 // stay when the cluster is secured. Else empty.
 std::string openness_warning_of(const access_answer& a);

@@ -50,9 +50,7 @@ CAF_TEST(what a user may do and where it comes from) {
                   "write  prefix services/  role web\n"
                   "ann comes in by password, has the role web 12ms\n");
   CAF_CHECK_EQUAL(console(answered("whoami")), console(answered("user show ann")));
-  CAF_CHECK_EQUAL(console(answered("user show shop")),
-                  "the last use of a secret is unknown, because a node runs an older release or has just started\n"
-                  "shop comes in by secret, is disabled, and may do nothing yet 12ms\n");
+  CAF_CHECK_EQUAL(console(answered("user show shop")), "shop comes in by secret, is disabled, and may do nothing yet 12ms\n");
   CAF_CHECK(has(console(answered("user show admin")), "admin    the cluster"));
   CAF_CHECK(console(answered("user show bob")).starts_with("error: invalid_argument: there is no user bob"));
   CAF_CHECK(console(answered("role show ops")).starts_with("error: invalid_argument: there is no role ops"));
@@ -155,22 +153,25 @@ CAF_TEST(a refused command says what to do) {
 CAF_TEST(a secret is called unused only if all nodes have reported) {
   auto shown = answered("user show shop");
   auto& a = std::get<access_answer>(shown.what);
-  CAF_CHECK(!has(json_line(shown), "used"));
+  CAF_CHECK(!has(json_line(shown), "used") && has(use_lines(a), "the last use of a secret is unknown"));
   auto& shop = a.record.users.back();
   shop.old_secret = shop.login;
   shop.old_secret_since_ms = 1;
   shop.login_since_ms = 120'000;
   a.uses = access::use_report{{60'000, 7, {{"shop", 1, 180'000}}}, 490'000};
-  CAF_CHECK(has(console(shown),
-                "the old secret was last used at about 1970-01-01T00:03Z (5 minutes ago)\n"
-                "the new secret has not been used since its creation at 1970-01-01T00:02Z (6 minutes ago)\nshop comes"));
+  std::ostringstream output, asides;
+  session([&](const request&) { return shown; }, {}, output, output, &asides).run_line("user show shop", 1);
+  CAF_CHECK(!has(output.str(), "used"));
+  CAF_CHECK_EQUAL(asides.str(),
+                  "-- the old secret was last used at about 1970-01-01T00:03Z (5 minutes ago)\n"
+                  "-- the new secret has not been used since its creation at 1970-01-01T00:02Z (6 minutes ago)\n");
   CAF_CHECK(has(json_line(shown), R"("old_secret_last_used":180000,"secret_unused_since":120000)"));
   a.uses->uses.latest.clear();
   CAF_CHECK(has(json_line(shown), R"("old_secret_unused_since":60000)"));
-  CAF_CHECK(has(console(shown), "the old secret has not been used since the recording of uses began at 1970-01-01T00:01Z"));
+  CAF_CHECK(has(use_lines(a), "the old secret has not been used since the recording of uses began at 1970-01-01T00:01Z"));
   a.uses->as_of_ms = 130'000;
-  CAF_CHECK(has(console(shown), "00:02Z (less than a minute ago)"));
+  CAF_CHECK(has(use_lines(a), "00:02Z (less than a minute ago)"));
   a.uses->silent_nodes = {"n3"};
-  CAF_CHECK(has(console(shown), "the new secret has no known use\nlater uses may be missing, because n3 does not report\n"));
+  CAF_CHECK(has(use_lines(a), "the new secret has no known use\nlater uses may be missing, because n3 does not report\n"));
   CAF_CHECK(has(json_line(shown), R"("silent_nodes":["n3"])") && !has(json_line(shown), "unused"));
 }
