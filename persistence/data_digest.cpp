@@ -29,9 +29,10 @@ class index_audit {
       : name_start_(index.rows_prefix().size()),
         built_upto_(index.has_begun() ? index.built_upto() : std::string()),
         applied_ms_(unix_ms(applied)),
-        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::once, stepping::with_gaps)) {}
+        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::at_length, stepping::with_gaps)) {}
 
   void begin() { rows_->seek({}); }
+  void release_files() { rows_->release_files(); }
 
   // Whether a gap or a row has to be passed before this name is compared. An empty name comes after all.
   bool lags(std::string_view name) const {
@@ -89,10 +90,18 @@ class stored_digest final : public kv::digest_view {
                 timestamp applied)
       : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)), audit_(*store_, index, applied) {
     for (const auto f : digested_families)
-      cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::once, stepping::with_gaps));
+      cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::at_length, stepping::with_gaps));
   }
 
   std::optional<error> add_to(kv::replica_digest& digest, std::size_t records_max, std::size_t bytes_max) override {
+    auto damage = add_piece(digest, records_max, bytes_max);
+    audit_.release_files();
+    for (const auto& cursor : cursors_) cursor->release_files();
+    return damage;
+  }
+
+ private:
+  std::optional<error> add_piece(kv::replica_digest& digest, std::size_t records_max, std::size_t bytes_max) {
     if (!std::exchange(has_begun_, true)) {
       audit_.begin();
       for (const auto& cursor : cursors_) cursor->seek(prefix_);
@@ -119,7 +128,6 @@ class stored_digest final : public kv::digest_view {
     return std::nullopt;
   }
 
- private:
   bool is_audit_behind(const store_cursor& cursor) const {
     if (digested_families[place_] != family::main) return false;
     if (!cursor.is_valid()) return !cursor.damage() && audit_.lags({});

@@ -100,10 +100,17 @@ class data_store::view final : public kv::snapshot_view {
     // A node that has begun a list of changes may not have heard of the level again since it started.
     const bool is_whole = store.level_->get() >= kv::format_level_of_coordination || store.changes_.has_begun();
     for (std::size_t place = 0; place < (is_whole ? replicated_families.size() : first_replicated_families); ++place)
-      cursors_.push_back(store.store_->cursor(replicated_families[place], range_of_prefix(prefix_), reading::once, stepping::with_gaps));
+      cursors_.push_back(store.store_->cursor(replicated_families[place], range_of_prefix(prefix_), reading::at_length, stepping::with_gaps));
   }
 
   result<piece> next(std::size_t bytes_max) override {
+    auto read = read_piece(bytes_max);
+    for (const auto& cursor : cursors_) cursor->release_files();
+    return read;
+  }
+
+ private:
+  result<piece> read_piece(std::size_t bytes_max) {
     if (!std::exchange(has_begun_, true))
       for (const auto& cursor : cursors_) cursor->seek(prefix_);
     snapshot_piece out;
@@ -130,7 +137,6 @@ class data_store::view final : public kv::snapshot_view {
     return piece{messages::encode(out, level_->get()), true};
   }
 
- private:
   const std::shared_ptr<ordered_store> store_;  // outlives the cursors
   const partition_id partition_;
   const shared_format_level* const level_;

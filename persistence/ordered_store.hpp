@@ -73,12 +73,15 @@ class store_cursor {
   virtual bool is_spent() const { return false; }
   // What ended the walk, where is_valid() is false because of damage rather than the end.
   virtual std::optional<error> damage() const = 0;
+  // Requires reading::at_length. Until its next move, the cursor keeps no file that a merge replaces. It stays where it is.
+  virtual void release_files() {}
 };
 
 enum class sync : std::uint8_t { no, yes };
 
 // Whether what is read is likely to be read again, or comes by once and must not push other things out of the cache.
-enum class reading : std::uint8_t { often, once };
+// A cursor that reads `at_length` also reads once, and may stay open while the whole store is merged: see release_files().
+enum class reading : std::uint8_t { often, once, at_length };
 
 // A step passes all erased keys on its way, and their values, until a compaction has dropped them. With gaps it passes only a few.
 enum class stepping : std::uint8_t { whole, with_gaps };

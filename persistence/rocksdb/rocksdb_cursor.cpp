@@ -27,19 +27,26 @@ constexpr std::chrono::milliseconds walking_time_max{5};
 class rocksdb_cursor final : public store_cursor {
  public:
   rocksdb_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb_settings& settings, key_range range,
-                 reading how, stepping steps, cursor_trail trail)
-      : settings_(settings), trail_(std::move(trail)), range_(std::move(range)), from_(range_.from), to_(range_.to) {
-    if (family == nullptr || (!range_.to.empty() && range_.from >= range_.to)) return;
-    rocksdb::ReadOptions options;
-    options.fill_cache = how == reading::often;
-    options.iterate_lower_bound = &from_;
-    if (!range_.to.empty()) options.iterate_upper_bound = &to_;
-    if (steps == stepping::with_gaps) options.max_skippable_internal_keys = skipped_entries_max;
+                 reading how, stepping steps, cursor_trail trail, std::shared_ptr<const rocksdb::Snapshot> view)
+      : db_(db),
+        family_(range.to.empty() || range.from < range.to ? family : nullptr),
+        settings_(settings),
+        trail_(std::move(trail)),
+        range_(std::move(range)),
+        from_(range_.from),
+        to_(range_.to),
+        view_(std::move(view)) {
+    if (family_ == nullptr) return;
+    options_.snapshot = view_.get();
+    options_.fill_cache = how == reading::often;
+    options_.iterate_lower_bound = &from_;
+    if (!range_.to.empty()) options_.iterate_upper_bound = &to_;
+    if (steps == stepping::with_gaps) options_.max_skippable_internal_keys = skipped_entries_max;
     const auto group = settings.groups ? settings.groups->of(range_.from) : std::string_view();
     uses_filters_ = !group.empty() && range_.to.starts_with(group);
     wants_one_version_ = uses_filters_ && how == reading::often;
-    options.total_order_seek = !uses_filters_;
-    iterator_.reset(db.NewIterator(options, family));
+    options_.total_order_seek = !uses_filters_;
+    if (view_ == nullptr) iterator_.reset(db_.NewIterator(options_, family_));
   }
 
   void seek(std::string_view key) override {
@@ -58,16 +65,26 @@ class rocksdb_cursor final : public store_cursor {
   // The key of a gap is sought again: it may only have been written after the cursor was made, and have an older value.
   void next() override {
     trail_.note_next();
-    move_if(true, [this, is_gap = is_at_gap()] { is_gap ? iterator_->Seek(gap_) : iterator_->Next(); });
+    const bool must_seek = is_at_gap() || iterator_ == nullptr;
+    if (must_seek && !is_at_gap()) key_ += '\0';
+    move_if(true, [&] { must_seek ? iterator_->Seek(key_) : iterator_->Next(); });
   }
   bool is_valid() const override { return place_ == place::key || place_ == place::gap; }
-  std::string_view key() const override { return place_ == place::gap ? gap_ : iterator_->key().ToStringView(); }
-  std::string_view value() const override { return iterator_->value().ToStringView(); }
+  std::string_view key() const override { return is_at_gap() || iterator_ == nullptr ? key_ : iterator_->key().ToStringView(); }
+  std::string_view value() const override { return iterator_ == nullptr ? value_ : iterator_->value().ToStringView(); }
   bool is_at_gap() const override { return place_ == place::gap; }
   bool is_spent() const override { return is_spent_; }
   std::optional<error> damage() const override {
     if (place_ != place::damage) return std::nullopt;
     return error{errc::data_corrupted, settings_.path + ": " + damage_};
+  }
+  void release_files() override {
+    KAHUNA_CHECK(view_ != nullptr, range_.from);
+    if (iterator_ != nullptr && place_ == place::key) {
+      key_ = key();
+      value_ = value();
+    }
+    iterator_.reset();
   }
 
  private:
@@ -78,7 +95,8 @@ class rocksdb_cursor final : public store_cursor {
     // RocksDB does not promise that an iterator recovers from an error.
     if (has_missed_) return;
     place_ = place::end;
-    if (!is_in_range || iterator_ == nullptr) return;
+    if (!is_in_range || family_ == nullptr) return;
+    if (iterator_ == nullptr) iterator_.reset(db_.NewIterator(options_, family_));
     const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
     {
       const dropped_errors dropped;
@@ -103,21 +121,27 @@ class rocksdb_cursor final : public store_cursor {
     const auto status = iterator_->status();
     const bool is_whole = !dropped.has_other_than(status);
     if (is_whole && status.ok()) return place::end;
-    if (is_whole && status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &gap_).ok())
+    if (is_whole && status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &key_).ok())
       return place::gap;
     damage_ = is_whole ? status.ToString() : dropped.message();
     return place::damage;
   }
 
+  rocksdb::DB& db_;
+  rocksdb::ColumnFamilyHandle* const family_;  // nullptr: there is nothing to read
   const rocksdb_settings& settings_;
   cursor_trail trail_;
   const key_range range_;
   const rocksdb::Slice from_, to_;  // the iterator points to them
+  const std::shared_ptr<const rocksdb::Snapshot> view_;
+  rocksdb::ReadOptions options_;
+  // It keeps all files that the family had when it was made. With a view, it is made anew by the first move after a release.
   std::unique_ptr<rocksdb::Iterator> iterator_;
   place place_ = place::end;
   bool uses_filters_ = false;
   bool wants_one_version_ = false;
-  std::string gap_;
+  std::string key_;    // of a gap, or while there is no iterator
+  std::string value_;  // while there is no iterator
   std::string damage_;
   std::uint64_t moves_ = 0;
   std::optional<instant> first_reading_;
@@ -129,8 +153,9 @@ class rocksdb_cursor final : public store_cursor {
 
 std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
                                           const rocksdb_settings& settings, key_range range, reading how, stepping steps,
-                                          cursor_trail trail) {
-  return std::make_unique<rocksdb_cursor>(db, family, settings, std::move(range), how, steps, std::move(trail));
+                                          cursor_trail trail, std::shared_ptr<const rocksdb::Snapshot> view) {
+  return std::make_unique<rocksdb_cursor>(db, family, settings, std::move(range), how, steps, std::move(trail),
+                                          std::move(view));
 }
 
 }  // namespace kahuna::persistence

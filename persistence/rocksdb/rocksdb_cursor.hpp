@@ -10,9 +10,10 @@
 
 namespace kahuna::persistence {
 
-// `settings` must outlive the cursor. `family`: nullptr if nothing was ever written there.
+// `settings` must outlive the cursor. `family`: nullptr if nothing was ever written there. `view` is the state that a cursor
+// sees if it reads at length, and otherwise nullptr.
 std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
                                           const rocksdb_settings& settings, key_range range, reading how, stepping steps,
-                                          cursor_trail trail);
+                                          cursor_trail trail, std::shared_ptr<const rocksdb::Snapshot> view);
 
 }  // namespace kahuna::persistence

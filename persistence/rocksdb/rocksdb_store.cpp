@@ -332,7 +332,8 @@ class rocksdb_store final : public ordered_store {
   }
 
   std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
-    return open_cursor(*db_, families_.find(f), settings_, std::move(range), how, steps, {*this, f, steps});
+    return open_cursor(*db_, families_.find(f), settings_, std::move(range), how, steps, {*this, f, steps},
+                       how == reading::at_length ? open_view() : nullptr);
   }
 
   std::optional<error> flush() override {
@@ -374,9 +375,12 @@ class rocksdb_store final : public ordered_store {
     auto failure = compaction_failure(compacting_.run([this] { return families_.flush(rocksdb::FlushOptions()); }));
     if (what == merging::everything)
       for (auto* family : families_.all())
-        if (!failure) failure = merge(family, std::nullopt);
+        if (!failure) failure = merge(family, compaction_plan(files_of(family), std::nullopt));
+    // One list of files serves all parts. Otherwise each part would merge level 1 again, with the writes that have come meanwhile.
+    auto* const main = families_.find(family::main);
+    const auto found = files_of(main);
     for (auto& part : due) {
-      if (!failure) failure = merge(families_.find(family::main), part.range);
+      if (!failure) failure = merge(main, compaction_plan(found, part.range));
       if (failure) note_erased(std::move(part.range), part.bytes);
     }
     return failure;
@@ -416,6 +420,17 @@ class rocksdb_store final : public ordered_store {
   store_pressure write_pressure() const override { return pressure_ == store_pressure::none ? store_pressure::none : measure_pressure(); }
 
  private:
+  // An iterator would keep all files of the store, so each merge would add to the used space. Merges keep for a view only the
+  // records that it sees.
+  std::shared_ptr<const rocksdb::Snapshot> open_view() const {
+    const std::lock_guard guard(erased_lock_);
+    return {db_->GetSnapshot(), [this, number = tombstone_space_.open_view()](const rocksdb::Snapshot* view) {
+              db_->ReleaseSnapshot(view);
+              const std::lock_guard closing(erased_lock_);
+              tombstone_space_.close_view(number);
+            }};
+  }
+
   void begin_flush() {
     rocksdb::FlushOptions later;
     later.wait = false;
@@ -446,6 +461,12 @@ class rocksdb_store final : public ordered_store {
   bool is_set(const std::string& property) const {
     std::uint64_t number = 0;
     return db_->GetIntProperty(property, &number) && number != 0;
+  }
+
+  rocksdb::ColumnFamilyMetaData files_of(rocksdb::ColumnFamilyHandle* family) const {
+    rocksdb::ColumnFamilyMetaData files;
+    db_->GetColumnFamilyMetaData(family, &files);
+    return files;
   }
 
   // Of files of `main`, about.
@@ -492,15 +513,12 @@ class rocksdb_store final : public ordered_store {
 
   // By CompactFiles(), which flushes nothing. CompactRange() flushes before it merges, and before RocksDB 8.1 leaves out families
   // that were empty a moment earlier: a crash would then find what was applied, and not all that it led to.
-  std::optional<error> merge(rocksdb::ColumnFamilyHandle* family, std::optional<key_range> range) {
-    rocksdb::ColumnFamilyMetaData files;
-    db_->GetColumnFamilyMetaData(family, &files);
-    const compaction_plan steps(files, std::move(range));
+  std::optional<error> merge(rocksdb::ColumnFamilyHandle* family, const compaction_plan& steps) {
     const auto family_options = db_->GetOptions(family);
     for (int pauses = 0;;) {
       compact_what_fits();
       const auto room = settings_.room ? settings_.room->left() : std::numeric_limits<std::uint64_t>::max();
-      db_->GetColumnFamilyMetaData(family, &files);
+      const auto files = files_of(family);
       const auto step = steps.next(files, {std::min(family_options.max_compaction_bytes, room), family_options.target_file_size_base});
       if (!step) return std::nullopt;
       const auto done = compacting_.compact(*db_, family, *step);
@@ -526,7 +544,7 @@ class rocksdb_store final : public ordered_store {
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
   mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
-  tombstone_space tombstone_space_;
+  mutable tombstone_space tombstone_space_;
   tombstone_space erased_rows_;  // of the index, as one part
 };
 

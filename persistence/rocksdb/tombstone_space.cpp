@@ -1,6 +1,7 @@
 #include "persistence/rocksdb/tombstone_space.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
@@ -14,19 +15,28 @@ constexpr std::uint64_t share_when_pressed = 32;
 
 }  // namespace
 
+void tombstone_space::add(parts_by_prefix& parts, const part& erased) {
+  const auto [found, is_new] = parts.try_emplace(erased.range.from.substr(0, prefix_bytes), erased);
+  if (is_new) return;
+  auto& sum = found->second;
+  sum.range.from = std::min(sum.range.from, erased.range.from);
+  sum.range.to = std::max(sum.range.to, erased.range.to);
+  sum.bytes += erased.bytes;
+  sum.first = std::min(sum.first, erased.first);
+  sum.last = std::max(sum.last, erased.last);
+}
+
 void tombstone_space::note(key_range range, std::uint64_t bytes, instant now) {
-  if (bytes == 0) return;
-  const auto [found, is_new] = parts_.try_emplace(range.from.substr(0, prefix_bytes));
-  auto& part = found->second;
-  if (is_new) {
-    part.range = std::move(range);
-    part.first = now;
-  } else {
-    part.range.from = std::min(part.range.from, range.from);
-    part.range.to = std::max(part.range.to, range.to);
-  }
-  part.bytes += bytes;
-  part.last = now;
+  if (bytes != 0) add(views_.empty() ? parts_ : views_.rbegin()->second, {std::move(range), bytes, now, now});
+}
+
+std::uint64_t tombstone_space::open_view() { return views_.try_emplace(++last_view_).first->first; }
+
+void tombstone_space::close_view(std::uint64_t number) {
+  const auto view = views_.find(number);
+  auto& heir = view == views_.begin() ? parts_ : std::prev(view)->second;
+  for (const auto& [prefix, erased] : view->second) add(heir, erased);
+  views_.erase(view);
 }
 
 bool tombstone_space::is_due(const part& p, const measure& bytes_of, merging what, instant now) {

@@ -29,6 +29,10 @@ class tombstone_space {
   // About this many bytes were erased in the range, whose keys share a prefix.
   void note(key_range range, std::uint64_t bytes, instant now);
 
+  // A merge cannot free what an open view still sees. So what is erased later counts only once the view is closed.
+  std::uint64_t open_view();
+  void close_view(std::uint64_t number);
+
   // Whether take_due() would return anything. `bytes_of`: a range's size on disk.
   using measure = std::function<std::uint64_t(const key_range&)>;
   bool has_due(const measure& bytes_of, merging what, instant now) const;
@@ -45,9 +49,14 @@ class tombstone_space {
   std::uint64_t bytes() const;
 
  private:
+  using parts_by_prefix = std::map<std::string, part, std::less<>>;
+
+  static void add(parts_by_prefix& parts, const part& erased);
   static bool is_due(const part& p, const measure& bytes_of, merging what, instant now);
 
-  std::map<std::string, part, std::less<>> parts_;  // by prefix
+  parts_by_prefix parts_;
+  std::map<std::uint64_t, parts_by_prefix> views_;  // by number, with what was erased before the next one was opened
+  std::uint64_t last_view_ = 0;
 };
 
 }  // namespace kahuna::persistence

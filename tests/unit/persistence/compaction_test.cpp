@@ -5,6 +5,7 @@
 #include <rocksdb/version.h>
 
 #include <atomic>
+#include <filesystem>
 #include <fstream>
 #include <future>
 #include <map>
@@ -173,6 +174,29 @@ CAF_TEST(merging drops what was erased and nothing else while others write) {
   // A second merge changes nothing.
   CAF_CHECK(!store->merge(merging::everything));
   check();
+}
+
+CAF_TEST(a file is merged once for all parts that are due) {
+  const kahuna::testing::temporary_directory directory;
+  const auto store = open_store(directory.path().string());
+  // RocksDB numbers its files in the order in which it writes them.
+  const auto file_number = [&] {
+    const auto paths = store->table_files();
+    CAF_REQUIRE_EQUAL(paths.size(), 1u);
+    return std::stoi(std::filesystem::path(paths.front()).stem().string());
+  };
+  constexpr int parts = 16;
+  const auto puts = store->make_batch(), erasures = store->make_batch();
+  for (int part = 0; part < parts; ++part) {
+    const auto prefix = std::to_string(1'000 + part);
+    for (const auto* name : {"erased", "kept"}) puts->put(family::main, prefix + name, "value");
+    erasures->erase(family::main, prefix + "erased");
+    store->note_erased(range_of_prefix(prefix), 1 << 20);
+  }
+  CAF_REQUIRE(!store->write(*puts, sync::no) && !store->merge(merging::everything));
+  const auto before = file_number();
+  CAF_REQUIRE(!store->write(*erasures, sync::no) && !store->merge(merging::at_once));
+  CAF_CHECK_LESS(file_number() - before, parts);
 }
 
 CAF_TEST(an erased range is freed although there is no room to merge it) {

@@ -5,16 +5,19 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <utility>
 
 #include "core/base/prng.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
+#include "persistence/memory_store.hpp"
 #include "persistence/rocksdb/info_log.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "persistence/rocksdb/tombstone_space.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/random_bytes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -88,6 +91,87 @@ CAF_TEST(a busy part is due after a minute and a small one never) {
   CAF_REQUIRE_EQUAL(due.size(), 1u);
   CAF_CHECK((due[0].range == key_range{"aaaa", "aaab"}));
   CAF_CHECK_EQUAL(space.bytes(), 6100u);
+}
+
+CAF_TEST(what is erased counts once the views that were open before it are closed) {
+  tombstone_space space;
+  space.note({"aaaa1", "aaaa2"}, mib, at(1));
+  const auto first = space.open_view();
+  space.note({"aaaa3", "aaaa4"}, 2 * mib, at(2));
+  const auto second = space.open_view();
+  space.note({"aaaa5", "aaaa6"}, 4 * mib, at(3));
+  const auto third = space.open_view();
+  space.note({"aaaa7", "aaaa8"}, 8 * mib, at(4));
+  space.close_view(second);
+  CAF_CHECK_EQUAL(space.bytes(), mib);
+  space.close_view(first);
+  CAF_CHECK_EQUAL(space.bytes(), 7 * mib);
+  space.close_view(third);
+  const auto due = space.take_due(all_take(0), merging::where_due, at(7));
+  CAF_REQUIRE_EQUAL(due.size(), 1u);
+  CAF_CHECK((due[0].range == key_range{"aaaa1", "aaaa8"}));
+  CAF_CHECK_EQUAL(due[0].bytes, 15 * mib);
+}
+
+CAF_TEST(an open snapshot or digest keeps its state and not the files that merges replace) {
+  const kahuna::testing::temporary_directory directory;
+  auto opened = open_data(directory, 2 * mib, nullptr);
+  CAF_REQUIRE(opened.has_value());
+  const std::shared_ptr<ordered_store> files(std::move(*opened));
+  auto store = std::move(*data_store::open(files, partition_id{0}, [](const error& e) { CAF_FAIL(e.message); }));
+  prng dice(1);
+  const auto change = [&](const std::vector<kv::mutation>& sets, const std::vector<kv::removal>& removals) {
+    store->apply({store->applied_index() + 1, {}, &sets, &removals});
+    store->write_out();
+  };
+  const auto set = [&](int number, std::size_t bytes) {
+    const auto value = kahuna::testing::random_bytes(dice, bytes);
+    change({{"k" + std::to_string(number), {0, false, timestamp{1}, timestamp{1}, 0, value}}}, {});
+  };
+  const auto remove = [&](int number) { change({}, {{"k" + std::to_string(number), 0, false}}); };
+  for (int number = 1'000; number < 3'000; number += 2) set(number, 10'000);
+  CAF_REQUIRE(!files->merge(merging::everything));
+  // The views meet gaps.
+  for (int number = 1'100; number < 1'200; number += 2) remove(number);
+  store->checkpoint({});
+  store->write_out();
+  const auto before = files->file_bytes();
+
+  // Returns the digest of the state, which a replica must have too after it has installed the snapshot.
+  // Calls `meanwhile` after the third piece.
+  const auto read = [&](const std::function<void()>& meanwhile) {
+    const auto snapshot = store->open_snapshot();
+    const auto digest = store->open_digest();
+    const auto copy = std::move(
+        *data_store::open(std::make_shared<memory_store>(), partition_id{0}, [](const error& e) { CAF_FAIL(e.message); }));
+    const raft::log_start start{{store->applied_index(), term_id{1}}, {}};
+    int pieces = 0;
+    kv::replica_digest sum;
+    for (bool is_last = false; !is_last;) {
+      const auto piece = snapshot->next(100'000);
+      CAF_REQUIRE(piece && !digest->add_to(sum, 7, mib));
+      CAF_REQUIRE(!copy->stage(pieces == 0, piece->bytes));
+      is_last = piece->is_last;
+      if (++pieces == 3) meanwhile();
+    }
+    while (!sum.is_done) CAF_REQUIRE(!digest->add_to(sum, 7, mib));
+    kv::replica_digest copied;
+    CAF_REQUIRE(!copy->install_staged(start) && !copy->open_digest()->add_to(copied, SIZE_MAX, SIZE_MAX));
+    CAF_CHECK_EQUAL(sum.records, 950u);
+    CAF_CHECK_EQUAL(copied.value, sum.value);
+    return sum.value;
+  };
+  const auto undisturbed = read([] {});
+  const auto disturbed = read([&] {
+    for (int number = 1'001; number < 3'000; number += 2) set(number, 10);
+    for (int number = 1'200; number < 3'000; number += 2) remove(number);
+    CAF_REQUIRE(!files->merge(merging::everything));
+    CAF_CHECK_LESS(files->file_bytes(), before + mib);
+    CAF_CHECK(!files->is_compaction_due(merging::at_once));
+  });
+  CAF_CHECK_EQUAL(disturbed, undisturbed);
+  CAF_CHECK(!files->merge(merging::at_once));
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return files->file_bytes() < mib; }));
 }
 
 CAF_TEST(the spare file reserves disk space until it is removed) {
