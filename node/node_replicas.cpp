@@ -55,7 +55,8 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   opened.store = std::move(*store);
   opened.store->write_at(level);
   opened.store->limit_index(persistence::index_limits_of(partitions));
-  // The partitions hear of the free space only once a second, in which a snapshot can use up the whole reserve of a small disk.
+  // The partitions hear of a lack of room only once merging has not ended it. Until then a snapshot waits, or it could use up
+  // the whole reserve.
   opened.store->hold_up_while([this] {
     const auto now = disk->look();
     return !now.marks.takes_snapshots(now.space.free_bytes);

@@ -102,7 +102,7 @@ void cluster_disk::tell_partitions() {
   const auto disk = state.settings.disk->last();
   const auto rooms = judge_rooms();
   for (const auto& [id, partition] : state.members->wiring().partitions) {
-    room_changed news{rooms.at(id.value), disk.marks.takes_snapshots(disk.space.free_bytes)};
+    room_changed news{rooms.at(id.value), disk.takes_snapshots};
     news.room.is_short_here = disk.room != routing::disk_room::enough;
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;

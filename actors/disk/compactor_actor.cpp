@@ -47,6 +47,7 @@ void on_tick(self_pointer self) {
   const auto what = is_pressed ? merging::where_due_when_pressed : merging::where_due;
   if (state.settings->data->is_compaction_due(what)) merge(state, *state.settings->data, what);
   if (is_pressed && state.settings->log->is_compaction_due(what)) merge(state, *state.settings->log, what);
+  state.settings->disk->note_merged();
 }
 
 // Frees what a burst of writes takes only for a while: shortened logs, and data that is not yet merged and packed.

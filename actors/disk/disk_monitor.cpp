@@ -47,6 +47,7 @@ disk_reading disk_monitor::look() {
   const auto expected = is_merging && space->free_bytes >= last_.marks.out ? last_.lasting_free_bytes - taken : 0;
   last_.lasting_free_bytes = std::max(space->free_bytes, expected);
   last_.room = gauge_.look(last_.lasting_free_bytes, last_.marks, is_merging);
+  if (last_.marks.takes_snapshots(last_.lasting_free_bytes)) last_.takes_snapshots = has_had_snapshot_room_ = true;
   // Under the lock, to keep the order of changes.
   if (last_.room != before && changed_) changed_(last_);
   return last_;
@@ -55,6 +56,14 @@ disk_reading disk_monitor::look() {
 disk_reading disk_monitor::last() const {
   const std::lock_guard guard(lock_);
   return last_;
+}
+
+// A snapshot erases the old state of one partition after another, and arrives faster than merges free that space. If it were
+// given up as soon as the room is gone, each new attempt would end at the same place.
+void disk_monitor::note_merged() {
+  look();
+  const std::lock_guard guard(lock_);
+  last_.takes_snapshots = std::exchange(has_had_snapshot_room_, false) || last_.marks.takes_snapshots(last_.space.free_bytes);
 }
 
 bool disk_monitor::written(std::size_t bytes) {

@@ -19,6 +19,7 @@ struct disk_reading {
   persistence::disk_space space;
   routing::disk_marks marks;
   std::uint64_t lasting_free_bytes = 0;  // what is expected to be free once the running merge has returned its space
+  bool takes_snapshots = true;           // false: there is no room for one, and merging has made none
 };
 
 class disk_monitor {
@@ -37,6 +38,8 @@ class disk_monitor {
   // Called by the log's writing thread alone. Returns true if the disk is full, and so much was written that merges should
   // free space first.
   bool written(std::size_t bytes);
+  // Called each time that the merges which were due have ended or failed.
+  void note_merged();
 
  private:
   space_source ask_;
@@ -50,6 +53,7 @@ class disk_monitor {
   routing::disk_gauge gauge_;
   disk_reading last_;
   std::uint64_t bytes_since_look_ = 0;
+  bool has_had_snapshot_room_ = false;  // since the last note_merged()
 };
 
 }  // namespace kahuna::actors

@@ -81,6 +81,22 @@ CAF_TEST(the space that a merge holds makes no disk full but writes during the m
   CAF_CHECK(watch.last().room == disk_room::full);
 }
 
+CAF_TEST(a snapshot is given up only if a whole round of merges makes no room for it) {
+  const auto look_at = [&](std::uint64_t mib_left) {
+    free_mib = mib_left;
+    return watch.look().takes_snapshots;
+  };
+  for (int round = 0; round < 3; ++round) {
+    CAF_CHECK(look_at(400));
+    CAF_CHECK(look_at(300));
+    watch.note_merged();
+    CAF_CHECK(watch.last().takes_snapshots);
+  }
+  watch.note_merged();
+  CAF_CHECK(!look_at(300));
+  CAF_CHECK(look_at(400));
+}
+
 CAF_TEST(a disk is not out if a merge ends while it is looked at) {
   free_mib = 100;
   returned_mib = 200;
