@@ -80,8 +80,8 @@ class Node:
         self._command, self._open_files, self._environment = command, open_files, environment
         self.start()
 
-    def start(self) -> None:
-        """Also starts it again after end(). The process ends with the calling thread."""
+    def start(self, *options: str) -> None:
+        """Also starts it again after end(), with further options. The process ends with the calling thread."""
         def prepare() -> None:
             end_with_parent()
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -90,14 +90,14 @@ class Node:
 
         with open_log(self.log) as log:
             # A large disk would count as nearly full with 20 GiB free.
-            self.process = subprocess.Popen(self._command, cwd=self.log.parent, stdout=log, stderr=log, preexec_fn=prepare,
+            self.process = subprocess.Popen([*self._command, *options], cwd=self.log.parent, stdout=log, stderr=log, preexec_fn=prepare,
                                             env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", **self._environment})
         threading.Thread(target=self._watch, daemon=True).start()
 
     def _watch(self) -> None:
         while self.process.returncode is None:
             self._note_peak()
-            if self.peak > self.cap:
+            if 0 < self.cap < self.peak:
                 self.process.kill()
             time.sleep(0.1)
 
@@ -112,7 +112,7 @@ class Node:
     def fault(self) -> Optional[str]:
         """Says what is wrong, if the node has exceeded its cap or has ended."""
         self._note_peak()
-        if self.peak > self.cap:
+        if 0 < self.cap < self.peak:
             return f"{self.name} had {self.peak // MIB} MiB, which exceeds its cap of {self.cap // MIB} MiB"
         if self.process.poll() is not None:
             return f"{self.name} has ended with status {self.process.returncode}: {self.log.read_text(errors='replace')[-1000:]}"
@@ -147,11 +147,12 @@ class Node:
 class Cluster:
     def __init__(self, count: int = 1, options: Sequence[str] = (), *, memory: int = 512 * MIB, is_secured: bool = False,
                  open_files: int = 0, cores: int = 0, has_redis: bool = False, planted_bug: str = "",
-                 relay: Optional[Callable[[int], int]] = None) -> None:
+                 relay: Optional[Callable[[int], int]] = None, disk: int = 0) -> None:
         """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many.
 
         `relay` gets the port of each node, and returns the port at which the others are to reach it. More than three nodes are in
-        three zones.
+        three zones. If `memory` is 0, the nodes have the default budget and no cap. With `disk`, each data directory is a tmpfs of
+        this size, so the caller needs a mount namespace of its own.
         """
         self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
         self.is_secured = is_secured
@@ -170,9 +171,13 @@ class Cluster:
                     self.make_certificate("node", f"{name}=127.0.0.1")
                 self.make_certificate("user", "admin")
             for name, (port, http_port) in ports.items():
+                if disk:
+                    (self.folder / name).mkdir()
+                    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={disk}", "none", self.folder / name], check=True)
                 redis_port = free_ports(1)[0] if has_redis else 0
                 command = [program("kahuna-node"), "--node-id", name, "--data-dir", name, "--initial-cluster", members,
-                           "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", "--memory", f"{memory // MIB}MiB",
+                           "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}",
+                           *(["--memory", f"{memory // MIB}MiB"] if memory else []),
                            *(["--redis", f"127.0.0.1:{redis_port}"] if has_redis else []),
                            *(["--zone", f"z{len(self.nodes) % 3}"] if count > 3 else []),
                            *(["--advertise", advertised[name]] if relay else []),
@@ -230,4 +235,6 @@ class Cluster:
     def end(self) -> None:
         for node in self.nodes:
             node.end()
+        for mounted in filter(os.path.ismount, self.folder.glob("n*")):
+            subprocess.run(["umount", "--lazy", mounted])
         shutil.rmtree(self.folder, ignore_errors=True)
