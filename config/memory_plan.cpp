@@ -67,6 +67,8 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   plan.native_unfinished = percent(6);
   plan.native_answers = percent(7);
   plan.http = percent(20);
+  // While a thread reads a value, it has two copies of it.
+  at_most(plan.reading_threads, plan.total / 4 / (2 * options.max_value_size));
   return take_ephemeral_shares(plan, options);
 }
 

@@ -26,6 +26,8 @@ struct memory_plan {
   std::size_t native_unfinished = 0;        // half received; 0: 64 of the largest frames
   std::size_t native_answers = 256 << 20;   // unread
   std::size_t http = 1024 << 20;            // requests and answers at the http port
+  // A number of reads from disk at a time. Solid-state disks reach their highest rate with about so many.
+  std::size_t reading_threads = 64;
   // Not empty: the container's limit is less than the node needs or than --memory, as a sentence.
   std::string warning{};
 };

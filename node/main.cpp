@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <string_view>
+#include <system_error>
 #include <thread>
 #include <variant>
 
@@ -58,13 +59,17 @@ std::chrono::seconds stop_time_max() {
   return std::chrono::seconds(given != nullptr ? std::strtol(given, nullptr, 10) : 4);
 }
 
-// Everything that was acknowledged is on disk: where an orderly stop hangs, a hard one loses nothing.
+// Everything that was acknowledged is on disk: where an orderly stop hangs, a hard one loses nothing. This takes no thread, since the
+// process may be allowed no further one.
 void stop_hard_after(std::chrono::seconds limit, int status) {
-  std::thread([limit, status] {
-    std::this_thread::sleep_for(limit);
-    std::fprintf(stderr, "kahuna-node: the stop took too long, ending at once\n");
-    ::_exit(status);
-  }).detach();
+  static volatile std::sig_atomic_t exit_status = 0;
+  exit_status = status;
+  std::signal(SIGALRM, [](int) {
+    static constexpr char words[] = "kahuna-node: the stop took too long, ending at once\n";
+    static_cast<void>(::write(STDERR_FILENO, words, sizeof words - 1) + 0);
+    ::_exit(exit_status);
+  });
+  ::alarm(static_cast<unsigned>(limit.count()));
 }
 
 using kahuna::actors::die;
@@ -77,6 +82,9 @@ using kahuna::actors::status_of;
   try {
     if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
   } catch (const std::exception& e) {
+    if (const auto* of_system = dynamic_cast<const std::system_error*>(&e);
+        of_system != nullptr && of_system->code() == std::errc::resource_unavailable_try_again)
+      die(status, "the system has refused the node a thread; raise the limit on its processes and threads");
     status = status_of(e);
     what = e.what();
   } catch (...) {

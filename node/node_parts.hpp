@@ -82,9 +82,6 @@ inline constexpr int out_of_room = static_cast<int>(actors::fatal_status::out_of
 // Snapshots sent at a time: each may put up to 1 MiB ahead of the heartbeats on its link.
 inline constexpr int snapshots_sent_max = 2;
 
-// Reads from disk at a time. Solid-state disks reach their highest rate with about so many.
-inline constexpr std::size_t reading_threads_max = 64;
-
 struct system_config : messages::network_config {
   explicit system_config(std::uint32_t partition_threads) {
     load<caf::io::middleman>();
@@ -168,7 +165,7 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
   std::shared_ptr<kv::node_cache> cache;
-  std::shared_ptr<actors::reading_threads> reading = std::make_shared<actors::reading_threads>(reading_threads_max);
+  std::shared_ptr<actors::reading_threads> reading = std::make_shared<actors::reading_threads>();  // until the memory is divided
   std::shared_ptr<kv::time_budget> network_time;  // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;

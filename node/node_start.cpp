@@ -126,6 +126,7 @@ std::optional<start_failure> running_node::implementation::divide_memory() {
   auto plan = config::plan_memory(options, config::read_container_limit());
   if (!plan) return start_failure{2, plan.error().message};
   memory = std::move(*plan);
+  reading = std::make_shared<actors::reading_threads>(memory.reading_threads);
   if (!memory.warning.empty()) events->write(severity::warn, "too little memory", {{"reason", memory.warning}});
   partition_budget = std::make_shared<actors::shared_memory_budget>(memory.partitions, 1);
   transaction_budget = std::make_shared<actors::shared_memory_budget>(memory.transactions, 1);

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <system_error>
@@ -45,28 +46,53 @@ void reading_threads::add(std::function<void()> job, fetch_order::purpose of) {
   if (is_stopped_) return;
   auto& queue = of == fetch_order::purpose::log ? of_logs_ : of == fetch_order::purpose::request ? of_requests_ : background_;
   const auto due = of_logs_.size() + of_requests_.size() + (has_background_job() ? background_.size() : 0);
-  if (due >= idle_ && threads_.size() < threads_max_) {
-    try {
-      threads_.emplace_back([this] { work(); });
-    } catch (const std::system_error&) {
-      // The process may have no more threads, so the existing ones have to do.
-    }
-  }
+  if (threads_allowed_ < threads_max_ && std::chrono::steady_clock::now() > refused_at_ + idle_time_max_) threads_allowed_ = threads_max_;
+  if (due >= idle_ && threads_.size() < threads_allowed_) start_thread();
   const bool has_threads = !threads_.empty();
   if (has_threads) queue.push_back(std::exchange(job, nullptr));
   lock.unlock();
   has_threads ? has_job_.notify_one() : job();
 }
 
-void reading_threads::work() {
+// Requires the lock, so the new thread finds itself in the list.
+void reading_threads::start_thread() {
+  // For the lookups of other nodes' names, and for other programs under the same limit.
+  constexpr std::size_t threads_left_free = 4;
+  const auto place = threads_.emplace(threads_.end());
+  try {
+    *place = std::jthread([this, place] { work(place); });
+    all_busy_at_ = std::chrono::steady_clock::now();
+  } catch (const std::system_error&) {
+    threads_.erase(place);
+    refused_at_ = std::chrono::steady_clock::now();
+    threads_allowed_ = std::max(threads_.size(), threads_left_free + 1) - threads_left_free;
+  }
+}
+
+std::size_t reading_threads::size() {
+  const std::lock_guard lock(mutex_);
+  return threads_.size();
+}
+
+void reading_threads::work(threads::iterator self) {
   ::pthread_setname_np(::pthread_self(), "reading");
   take_role(thread_role::reading);
   persistence::disk_calls::share_place_of_fetches();
   for (std::unique_lock lock(mutex_);;) {
     ++idle_;
-    has_job_.wait(lock, [this] { return is_stopped_ || !next_queue().empty(); });
+    // A light load wakes all threads in turn, so it is not the time since this thread's last job that counts.
+    const auto is_needed = [this] { return std::chrono::steady_clock::now() < all_busy_at_ + idle_time_max_; };
+    while (!is_stopped_ && next_queue().empty() && is_needed()) has_job_.wait_until(lock, all_busy_at_ + idle_time_max_);
     --idle_;
     if (is_stopped_) return;
+    if (next_queue().empty() || threads_.size() > threads_allowed_) {
+      const auto earlier = std::exchange(ended_, {});
+      ended_.splice(ended_.end(), threads_, self);
+      lock.unlock();
+      // This thread may have been woken for a job.
+      return has_job_.notify_one();
+    }
+    if (idle_ == 0) all_busy_at_ = std::chrono::steady_clock::now();
     auto& queue = next_queue();
     const std::size_t background = &queue == &background_ ? 1 : 0;
     auto job = std::move(queue.front());
@@ -83,7 +109,7 @@ void reading_threads::stop() {
   std::unique_lock lock(mutex_);
   is_stopped_ = true;
   const auto dropped = std::array{std::exchange(of_logs_, {}), std::exchange(of_requests_, {}), std::exchange(background_, {})};
-  const auto ending = std::exchange(threads_, {});
+  const auto ending = std::array{std::exchange(threads_, {}), std::exchange(ended_, {})};
   lock.unlock();
   has_job_.notify_all();
 }

@@ -11,19 +11,25 @@ std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Sta
   if (is_stopped_) return std::nullopt;
   result_.reset();
   is_busy_ = true;
-  thread_ = std::thread([this, call = std::move(call)] {
-    take_role(thread_role::compaction);
-    auto status = call();
-    const std::lock_guard done(lock_);
+  call_ = std::move(call);
+  changed_.notify_all();
+  changed_.wait(guard, [&] { return result_.has_value() || is_stopped_; });
+  return std::exchange(result_, std::nullopt);
+}
+
+void compaction_thread::work() {
+  take_role(thread_role::compaction);
+  for (std::unique_lock guard(lock_);;) {
+    changed_.wait(guard, [&] { return call_ != nullptr || is_stopped_; });
+    if (call_ == nullptr) return;
+    auto call = std::exchange(call_, nullptr);
+    guard.unlock();
+    auto status = std::exchange(call, nullptr)();
+    guard.lock();
     result_ = std::move(status);
     is_busy_ = false;
     changed_.notify_all();
-  });
-  changed_.wait(guard, [&] { return result_.has_value() || is_stopped_; });
-  if (!result_) return std::nullopt;
-  guard.unlock();
-  thread_.join();
-  return std::exchange(result_, std::nullopt);
+  }
 }
 
 std::optional<rocksdb::Status> compaction_thread::compact(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,

@@ -1,6 +1,8 @@
 // Runs RocksDB calls that may take minutes, and lets their caller stop waiting: RocksDB cannot cancel the merge of chosen
 // files, nor a flush that waits for room.
 //
+// The thread exists from the start, since the process may be allowed no further one when a compaction is due.
+//
 // One call at a time, from one thread. stop() and is_busy() may come from any thread.
 #pragma once
 
@@ -20,10 +22,13 @@ namespace kahuna::persistence {
 
 class compaction_thread {
  public:
-  compaction_thread() = default;
+  compaction_thread() : thread_([this] { work(); }) {}
   compaction_thread(const compaction_thread&) = delete;
   compaction_thread& operator=(const compaction_thread&) = delete;
-  ~compaction_thread() { join(); }
+  ~compaction_thread() {
+    stop();
+    join();
+  }
 
   // Returns the result of `call`. After stop(): nullopt; the call has not begun, or runs on until join() returns.
   std::optional<rocksdb::Status> run(std::function<rocksdb::Status()> call);
@@ -41,12 +46,15 @@ class compaction_thread {
   void join();
 
  private:
+  void work();
+
   mutable std::mutex lock_;
   std::condition_variable changed_;
   bool is_stopped_ = false;
   bool is_busy_ = false;
   std::optional<rocksdb::Status> result_;
-  std::thread thread_;
+  std::function<rocksdb::Status()> call_;  // that has not begun yet
+  std::thread thread_;                     // last: it uses the others
 };
 
 }  // namespace kahuna::persistence

@@ -88,3 +88,21 @@ CAF_TEST(an order that the stop cuts short is not done) {
   threads.stop();
   CAF_CHECK(!is_done);
 }
+
+CAF_TEST(threads end under a light load and come back for a burst) {
+  reading_threads threads(8, std::chrono::milliseconds(50));
+  const auto run_together = [&](std::size_t count) {
+    std::latch all_run(static_cast<std::ptrdiff_t>(count));
+    std::promise<void> done;
+    threads.run({1, std::vector<fetch>(count, [&] { all_run.arrive_and_wait(); })}, [&] { done.set_value(); });
+    done.get_future().wait();
+  };
+  for (int burst = 0; burst < 2; ++burst) {
+    run_together(8);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (threads.size() > 2 && std::chrono::steady_clock::now() < deadline) run_together(1);
+    CAF_CHECK_LESS_OR_EQUAL(threads.size(), 2u);
+    while (threads.size() != 0 && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+    CAF_CHECK_EQUAL(threads.size(), 0u);
+  }
+}
