@@ -208,6 +208,14 @@ class raft_log_store::partition_reader final : public raft::log_reader {
     return entries;
   }
 
+  fetch fetch_entries(log_index from, log_index to, std::size_t bytes_max,
+                      const std::shared_ptr<std::vector<raft::log_entry>>& into) const override {
+    return [=, &store = store_, partition = partition_] {
+      const fatal_handler ignored = [](const error&) {};
+      *into = partition_reader(store, partition, ignored).read(from, to, bytes_max);
+    };
+  }
+
   read_attempt* attempt_reads(read_attempt* attempt) const override { return exchange_attempt(attempt); }
 
   term_id term_at(log_index index) const override {

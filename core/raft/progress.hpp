@@ -8,7 +8,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
+#include <vector>
 
 #include "core/base/time.hpp"
 #include "core/raft/raft_types.hpp"
@@ -36,7 +38,8 @@ struct progress {
   log_index match_index;
   log_index next_index;
   bool is_probe_under_way = false;  // until its answer, or the next heartbeat, which repeats it
-  bool awaits_fetch = false;        // its next entries are being read from the disk
+  std::uint64_t awaited_fetch = 0;  // not 0: the order that reads its next entries from the disk into `fetched_entries`
+  std::shared_ptr<std::vector<log_entry>> fetched_entries{};
   std::uint64_t acked_round = 0;
   // The last round that was opened before it was taken in. What answers that, or an older one, may come of a replica that this node had
   // before, in the same term, and dropped.

@@ -286,7 +286,7 @@ class raft_core {
   duration patience_for(std::size_t bytes) const {
     return options_.election_timeout + std::chrono::milliseconds(bytes / options_.bytes_per_ms_min);
   }
-  std::vector<log_entry> next_entries(ready& out, node_id peer, progress& follower);
+  std::vector<log_entry> next_entries(ready& out, progress& follower);
   void take_fetched(const fetched& done);
   bool has_entries_for(const progress& follower) const;
   void build_appends(ready& out);
@@ -341,6 +341,7 @@ class raft_core {
   std::size_t carried_partitions_ = 1;  // at the last flush
   std::deque<std::pair<log_index, std::size_t>> handed_;  // handed out and not applied: index, bytes
   std::size_t handed_bytes_ = 0;
+  std::uint64_t last_fetch_ = 0;  // the number of its order
 
   std::optional<snapshot_receiving> incoming_;
   // Of snapshots that are sent, and of handovers. They rise through all leaderships: what the driver says of one names no term.

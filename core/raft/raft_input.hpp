@@ -142,7 +142,7 @@ struct read {
   std::uint64_t read_id = 0;
 };
 
-// A fetch_order has ended. Its number is the follower that waits for the entries.
+// A fetch_order has ended.
 struct fetched {
   std::uint64_t number = 0;
 };

@@ -50,16 +50,18 @@ log_index raft_log::last_index_with_term_at_most(term_id term, log_index from) c
 }
 
 std::vector<log_entry> raft_log::entries_from(log_index from, log_index upto, std::size_t bytes_max,
-                                              std::vector<fetch>* missed) const {
+                                              missed_entries* missed) const {
   KAHUNA_CHECK(from > start_.index && upto <= last_index_, from, upto, start_.index, last_index_);
   std::vector<log_entry> entries;
   if (from > upto) return entries;
   if (from < first_cached_) {
     std::optional<read_attempt> attempt;
-    if (missed != nullptr) attempt.emplace(reader_, read_attempt::ahead::many);
-    entries = reader_.read(from, std::min(upto + 1, first_cached_), bytes_max);
+    if (missed != nullptr) attempt.emplace(reader_);
+    const auto to = std::min(upto + 1, first_cached_);
+    entries = reader_.read(from, to, bytes_max);
     if (attempt && attempt->has_missed()) {
-      *missed = std::move(attempt->missed);
+      missed->entries = std::make_shared<std::vector<log_entry>>();
+      missed->read = reader_.fetch_entries(from + entries.size(), to, bytes_max, missed->entries);
       return entries;
     }
     KAHUNA_CHECK(!entries.empty() && entries.front().index == from, from, upto, first_cached_);

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -30,11 +31,24 @@ class log_reader : public attemptable {
   // before the first one that is missed.
   virtual std::vector<log_entry> read(log_index from, log_index to, std::size_t bytes_max) const = 0;
 
+  // Returns a fetch that does what read() does, and may outlive this reader. It leaves damage to the next read(). Only a reader
+  // that can miss needs this.
+  virtual fetch fetch_entries(log_index /*from*/, log_index /*to*/, std::size_t /*bytes_max*/,
+                              const std::shared_ptr<std::vector<log_entry>>& /*into*/) const {
+    return [] {};
+  }
+
   // The term of the entry at `index`; term_id{} where it is not there.
   virtual term_id term_at(log_index index) const = 0;
 
   // A log in memory misses nothing.
   read_attempt* attempt_reads(read_attempt*) const override { return nullptr; }
+};
+
+// Entries that were not in memory. They are there once the fetch has ended.
+struct missed_entries {
+  fetch read{};
+  std::shared_ptr<std::vector<log_entry>> entries{};
 };
 
 // What a replica finds on its disk when it starts.
@@ -70,9 +84,9 @@ class raft_log {
   log_index last_index_with_term_at_most(term_id term, log_index from) const;
 
   // Entries [from, last_index] until `bytes_max` is passed, at least one where there is one.
-  // With `missed`, it does not wait for the disk. It then may return none, and stores there the fetches for the next ones.
+  // With `missed`, it does not wait for the disk. It then may return none, and stores there the fetch for the next ones.
   std::vector<log_entry> entries_from(log_index from, log_index upto, std::size_t bytes_max,
-                                      std::vector<fetch>* missed = nullptr) const;
+                                      missed_entries* missed = nullptr) const;
 
   // Requires entry.index == last_index + 1.
   void append(log_entry entry);

@@ -232,25 +232,30 @@ void raft_core::take_lost_follower(node_id peer) {
 // For a follower in mode `replicate`.
 bool raft_core::has_entries_for(const progress& follower) const {
   return follower.next_index <= log_.last_index() && follower.window.size() < options_.inflight_appends_max &&
-         follower.window_bytes < options_.inflight_bytes_max && !std::get<leader_state>(role_).paused_at && !follower.awaits_fetch;
+         follower.window_bytes < options_.inflight_bytes_max && !std::get<leader_state>(role_).paused_at && follower.awaited_fetch == 0;
 }
 
-// Returns those that are in memory, and has the following ones fetched.
-std::vector<log_entry> raft_core::next_entries(ready& out, node_id peer, progress& follower) {
-  if (follower.awaits_fetch) return {};
-  std::vector<fetch> missed;
+// Returns those that are in memory, and has the following ones fetched. The fetch hands them over, since no cache may keep them.
+// They stay right, because a leader never changes its entries.
+std::vector<log_entry> raft_core::next_entries(ready& out, progress& follower) {
+  if (follower.awaited_fetch != 0) return {};
+  if (const auto fetched = std::exchange(follower.fetched_entries, nullptr);
+      fetched != nullptr && !fetched->empty() && fetched->front().index == follower.next_index)
+    return std::move(*fetched);
+  missed_entries missed;
   auto entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max, &missed);
-  follower.awaits_fetch = !missed.empty();
-  if (!follower.awaits_fetch) return entries;
+  if (missed.read == nullptr) return entries;
   KAHUNA_SOMETIMES("raft.entries_fetched");
-  out.fetches.push_back({peer.value, std::move(missed), fetch_order::purpose::log});
+  follower.awaited_fetch = ++last_fetch_;
+  follower.fetched_entries = std::move(missed.entries);
+  out.fetches.push_back({last_fetch_, {std::move(missed.read)}, fetch_order::purpose::log});
   return entries;
 }
 
 void raft_core::take_fetched(const fetched& done) {
   if (auto* leading = std::get_if<leader_state>(&role_))
     for (auto& [node, follower] : leading->followers)
-      if (node.value == done.number) follower.awaits_fetch = false;
+      if (follower.awaited_fetch == done.number) follower.awaited_fetch = 0;
 }
 
 void raft_core::build_appends(ready& out) {
@@ -293,7 +298,7 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     if (is_told_the_end)
       entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);
     else if (!is_repeated && !is_silent)
-      entries = next_entries(out, peer, follower);
+      entries = next_entries(out, follower);
     const auto prev = follower.next_index - 1;
     // A large entry takes a while. It counts as under way, so that it is not sent again when a heartbeat is answered before it.
     if (const auto bytes = bytes_of(entries); bytes > options_.append_bytes_max) follower.sent(entries.back().index, bytes);
@@ -302,7 +307,7 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
   }
   bool is_sent = false;
   while (has_entries_for(follower)) {
-    auto entries = next_entries(out, peer, follower);
+    auto entries = next_entries(out, follower);
     if (entries.empty()) break;
     const auto prev = follower.next_index - 1;
     follower.next_index = entries.back().index + 1;

@@ -10,16 +10,19 @@ std::vector<raft::log_entry> simulated_disk::read(log_index from, log_index to, 
   std::vector<raft::log_entry> found;
   std::size_t bytes = 0;
   for (auto index = from; index < to && index > start.index && index <= last_index() && (found.empty() || bytes < bytes_max); ++index) {
-    if (attempt_ != nullptr && cold_one_in != 0 && index.value % cold_one_in == 0 && !fetched_.contains(index)) {
-      attempt_->missed.emplace_back([this, index] {
-        for (std::uint64_t ahead = 0; ahead < 16; ++ahead) fetched_.insert(index + ahead);
-      });
+    if (attempt_ != nullptr && cold_one_in != 0 && index.value % cold_one_in == 0) {
+      attempt_->missed.emplace_back([] {});
       break;
     }
     found.push_back(entries[index - start.index - 1]);
     bytes += found.back().size_bytes();
   }
   return found;
+}
+
+fetch simulated_disk::fetch_entries(log_index from, log_index to, std::size_t bytes_max,
+                                    const std::shared_ptr<std::vector<raft::log_entry>>& into) const {
+  return [=, this] { *into = read(from, to, bytes_max); };
 }
 
 term_id simulated_disk::term_at(log_index index) const {

@@ -18,6 +18,8 @@ namespace kahuna::testing {
 class simulated_disk final : public raft::log_reader {
  public:
   std::vector<raft::log_entry> read(log_index from, log_index to, std::size_t bytes_max) const override;
+  fetch fetch_entries(log_index from, log_index to, std::size_t bytes_max,
+                      const std::shared_ptr<std::vector<raft::log_entry>>& into) const override;
   term_id term_at(log_index index) const override;
   read_attempt* attempt_reads(read_attempt* attempt) const override { return std::exchange(attempt_, attempt); }
 
@@ -37,11 +39,10 @@ class simulated_disk final : public raft::log_reader {
   raft::configuration members;          // as of `start`, where that is not 0
   raft::log_start snapshot;             // that the data began with
   raft::log_position dropped;           // where the log ended that went with a replica before
-  std::uint64_t cold_one_in = 0;        // not 0: one entry in so many is missed by a read_attempt until it is fetched
+  std::uint64_t cold_one_in = 0;        // not 0: one entry in so many is missed by every read_attempt, as without a page cache
 
  private:
   mutable read_attempt* attempt_ = nullptr;
-  mutable std::set<log_index> fetched_;
 };
 
 class raft_replica {
