@@ -1,14 +1,10 @@
 #include "persistence/cold_reads.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace kahuna::persistence {
 
 namespace {
-
-// A fetch reads no more than this beyond the missed record.
-constexpr std::size_t fetched_ahead_bytes_max = 1 << 20;
 
 thread_local read_attempt* attempt_of_thread = nullptr;
 
@@ -33,14 +29,15 @@ void cursor_trail::note_seek(std::string_view key, bool is_backward) {
 
 void cursor_trail::note_miss(const key_range& range, bool wants_one) const {
   auto& attempt = *current_attempt();
-  const auto ahead = wants_one ? nexts_ : std::max(moves_, attempt.records_ahead);
-  attempt.missed.emplace_back([trail = *this, range, ahead] {
+  const auto bound = wants_one ? look_ahead_bound(nexts_) : attempt.ahead_of(moves_);
+  attempt.missed.emplace_back([trail = *this, range, bound] {
     const auto cursor = trail.store_.cursor(trail.family_, range, reading::often, trail.steps_);
     trail.is_backward_ ? cursor->seek_before(trail.sought_) : cursor->seek(trail.sought_);
     for (std::size_t step = 0; step < trail.nexts_ && cursor->is_valid(); ++step) cursor->next();
     const bool goes_back = trail.is_backward_ && trail.nexts_ == 0;
-    for (std::size_t step = 0, bytes = 0; step < ahead && bytes < fetched_ahead_bytes_max && cursor->is_valid(); ++step) {
-      bytes += cursor->is_at_gap() ? 0 : cursor->value().size();
+    for (auto ahead = bound; cursor->is_valid();) {
+      ahead.count(cursor->is_at_gap() ? 0 : cursor->value().size());
+      if (!ahead.takes_next()) break;
       goes_back ? cursor->seek_before(std::string(cursor->key())) : cursor->next();
     }
   });

@@ -111,7 +111,8 @@ class data_store final : public kv::partition_store {
 
   read_attempt* attempt_reads(read_attempt* attempt) const override { return exchange_attempt(attempt); }
   result<std::optional<kv::version>> latest(std::string_view key) const override;
-  fetch fetch_latest(std::string_view key, std::shared_ptr<kv::fetched_version> into) const override;
+  result<kv::bounded_version> latest_within(std::string_view key, std::uint32_t value_bytes_max) const override;
+  fetch fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<kv::fetched_version> into) const override;
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
   std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override;
   std::optional<error> walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,

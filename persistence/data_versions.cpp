@@ -29,8 +29,6 @@ constexpr std::size_t linear_bytes_max = 1 << 10;
 constexpr int history_steps_max = 2'000 * linear_steps_max;
 // A walk by the index looks up so many values singly, before it tries whether a cursor finds them by steps.
 constexpr std::size_t lookups_min = 16;
-// About one page of a list.
-constexpr std::size_t looked_ahead_bytes_max = 1 << 20;
 
 void append_version(std::string& key, std::int64_t revision, bool is_tombstone) {
   append_be64(key, ~static_cast<std::uint64_t>(revision));
@@ -62,6 +60,13 @@ bool is_at_version(store_cursor& cursor, std::string_view versions_key) {
   for (; cursor.is_valid() && cursor.key().starts_with(versions_key); cursor.next())
     if (!cursor.is_at_gap()) return true;
   return false;
+}
+
+// Returns the version that a row of the index describes, if a reader with this bound needs no more.
+std::optional<kv::bounded_version> version_in(const std::optional<index_row>& row, std::uint32_t value_bytes_max) {
+  if (!row) return std::nullopt;
+  kv::bounded_version found{row->version, static_cast<std::uint32_t>(row->value_bytes)};
+  return found.serves(value_bytes_max) ? std::optional(std::move(found)) : std::nullopt;
 }
 
 std::optional<error> damage_of(const store_cursor& cursor, partition_id partition) {
@@ -169,16 +174,36 @@ result<std::optional<kv::version>> data_store::latest(std::string_view key) cons
   return std::optional(std::move(*version));
 }
 
+result<kv::bounded_version> data_store::latest_within(std::string_view key, std::uint32_t value_bytes_max) const {
+  if (value_bytes_max != kv::any_value_bytes && index_.has_begun()) {
+    const auto row = unwritten_.may_hold(mark_of(key)) ? index_.find(key) : present_index::find_in(*store_, index_.stored_key(key));
+    if (!row) return damaged(key, row.error().message);
+    if (auto enough = version_in(*row, value_bytes_max)) return std::move(*enough);
+  }
+  auto newest = latest(key);
+  if (!newest) return newest.error();
+  return kv::bounded_version{std::move(*newest)};
+}
+
 // Other threads cannot see what is not written yet. The key's next reader reports damage.
-fetch data_store::fetch_latest(std::string_view key, std::shared_ptr<kv::fetched_version> into) const {
+fetch data_store::fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<kv::fetched_version> into) const {
   if (unwritten_.may_hold(mark_of(key)) && !KAHUNA_PLANTED("cold.fetch_misses_unwritten_version")) return nullptr;
-  return [store = store_.get(), versions = versions_of(key), into = std::move(into)] {
+  auto row_key = value_bytes_max != kv::any_value_bytes && index_.has_begun() ? index_.stored_key(key) : std::string();
+  return [store = store_.get(), row_key = std::move(row_key), versions = versions_of(key), value_bytes_max, into = std::move(into)] {
+    if (!row_key.empty()) {
+      const auto row = present_index::find_in(*store, row_key);
+      if (!row) return;
+      if (auto enough = version_in(*row, value_bytes_max)) {
+        *into = {true, std::move(*enough)};
+        return;
+      }
+    }
     const auto cursor = store->cursor(family::main, versions, reading::often, stepping::with_gaps);
     cursor->seek(versions.from);
     if (!is_at_version(*cursor, versions.from)) {
       into->is_known = !cursor->damage();
     } else if (auto version = decode_record<kv::version>(cursor->key(), cursor->value())) {
-      *into = {!user_key(cursor->key()).empty(), std::move(*version)};
+      *into = {!user_key(cursor->key()).empty(), {std::move(*version)}};
     }
   };
 }
@@ -324,14 +349,12 @@ class data_store::walker {
   void look_ahead() {
     if (versions_.empty() || asked_.omits_values) return;
     pass(key());
-    std::size_t bytes = 0;
-    for (auto left = std::max(keys_read_, current_attempt()->records_ahead); left != 0 && bytes < looked_ahead_bytes_max;
-         --left) {
+    for (auto ahead = current_attempt()->ahead_of(keys_read_); ahead.takes_next();) {
       const auto found = keys_.to.empty() || keys_.from < keys_.to ? indexed_->next(keys_) : nullptr;
       if (!found || *found == nullptr) return;
       if (const auto& row = (*found)->row) {
         static_cast<void>(store_.at_revision((*found)->key, row->version.revision));
-        bytes += row->value_bytes;
+        ahead.count(row->value_bytes);
       }
       pass((*found)->key);
     }

@@ -18,6 +18,15 @@ constexpr std::size_t due_part_of_slice = 8;
 
 error damaged_index(const std::string& what) { return {errc::data_corrupted, "the index of present keys is damaged: " + what}; }
 
+result<std::optional<index_row>> row_in(std::string_view stored, const result<std::optional<std::string>>& record) {
+  constexpr std::size_t key_begins_at = sizeof(std::uint32_t) + 1;  // after the partition and 'K'
+  if (!record) return damaged_index(record.error().message);
+  if (!*record) return std::optional<index_row>();
+  auto row = decode_index_row(stored, **record);
+  if (row) return std::optional(std::move(*row));
+  return damaged_index("key " + printable(stored.substr(key_begins_at, stored.size() - key_begins_at - 1)) + ": " + row.error().message);
+}
+
 bool is_by_view(timestamp stamp, timestamp visible, std::uint64_t live_at_ms) {
   return stamp <= visible && unix_ms(stamp) <= live_at_ms;
 }
@@ -63,12 +72,11 @@ std::string present_index::stored_key(std::string_view key) const {
 
 result<std::optional<index_row>> present_index::find(std::string_view key) const {
   const auto stored = stored_key(key);
-  const auto record = unwritten_.get(family::index, stored);
-  if (!record) return damaged_index(record.error().message);
-  if (!*record) return std::optional<index_row>();
-  auto row = decode_index_row(stored, **record);
-  if (!row) return damaged_index("key " + printable(key) + ": " + row.error().message);
-  return std::optional(std::move(*row));
+  return row_in(stored, unwritten_.get(family::index, stored));
+}
+
+result<std::optional<index_row>> present_index::find_in(const ordered_store& store, const std::string& stored_key) {
+  return row_in(stored_key, store.get(family::index, stored_key));
 }
 
 bool present_index::covers(timestamp visible, std::uint64_t live_at_ms) const {

@@ -64,6 +64,12 @@ class present_index {
   // What the stored keys of all rows begin with.
   const std::string& rows_prefix() const { return rows_prefix_; }
 
+  std::string stored_key(std::string_view key) const;
+  // Both return the key's row. The second reads only what the store has been given, and may run on any thread. Error:
+  // data_corrupted.
+  result<std::optional<index_row>> find(std::string_view key) const;
+  static result<std::optional<index_row>> find_in(const ordered_store& store, const std::string& stored_key);
+
   // --- building
   bool has_begun() const { return progress_.has_value(); }
   // Requires that the list of changes has begun, and the index has not. `is_empty`: the partition has no versions.
@@ -115,8 +121,6 @@ class present_index {
     timestamp absent_from;
   };
 
-  std::string stored_key(std::string_view key) const;
-  result<std::optional<index_row>> find(std::string_view key) const;
   void put(std::string_view key, const index_row& row);
   // `last`: the key's newest version.
   void erase(std::string_view key, const kv::version& last);

@@ -25,6 +25,10 @@ namespace kahuna::kv {
 inline constexpr format_level format_level_of_reservations = 7;
 inline constexpr format_level format_level_of_follower_reads = 7;
 inline constexpr format_level format_level_of_queued_reservations = 8;
+inline constexpr format_level format_level_of_tried_locks = 9;
+
+// As the bound on the size of a value that a reader wants.
+inline constexpr std::uint32_t any_value_bytes = UINT32_MAX;
 
 // The newest version of a key when the transaction read it, live or not.
 struct observed_key {
@@ -98,6 +102,7 @@ struct participant_read {
   // `key` is a bucket's name with its '/'. The bucket is locked, and nothing is read. A participant below level 7 locks a key of
   // that name instead, which only makes aborts likelier.
   bool is_bucket = false;
+  std::uint32_t value_bytes_max = any_value_bytes;  // a larger value is omitted, except by a participant below level 9
 
   friend bool operator==(const participant_read&, const participant_read&) = default;
 
@@ -105,6 +110,7 @@ struct participant_read {
   void serialize(Archive& archive, unsigned class_version) {
     archive & space & key & lock & order;
     if (class_version >= 1) archive & is_bucket;
+    if (class_version >= 2) archive & value_bytes_max;
   }
 };
 
@@ -138,6 +144,8 @@ enum class reserve_mode : std::uint8_t {
   promised = 0,     // a promise in the log protects the keys; the anchor logs none, because its commit validates
   unconfirmed = 1,  // the versions may be outdated, and the client hears nothing of them before they are validated
   confirmed = 2,    // the versions are current, as those of a participant_read
+  tried = 3,        // likewise, but it waits for nothing, and the answers end before the first key that is not free
+  given_back = 4,   // it reads nothing, and releases these locks again
 };
 
 // Does several participant_reads in their order, and waits for each lock. The answer is a vote. It has the first reads' answers, up
@@ -265,8 +273,10 @@ struct participant_request {
     if (std::holds_alternative<read_point_request>(body)) return format_level_of_follower_reads;
     const auto* outcome = std::get_if<participant_resolve>(&body);
     if (outcome != nullptr && !outcome->reserved_writes.empty()) return format_level_of_reservations;
-    if (const auto* reserve = std::get_if<participant_reserve>(&body))
+    if (const auto* reserve = std::get_if<participant_reserve>(&body)) {
+      if (reserve->mode > reserve_mode::confirmed) return format_level_of_tried_locks;
       return reserve->reads.empty() ? format_level_of_reservations : format_level_of_queued_reservations;
+    }
     const auto* page = std::get_if<participant_list>(&body);
     return page != nullptr ? page->list.level() : format_level_first;
   }
@@ -279,6 +289,7 @@ struct read_answer {
   std::uint64_t judged_ms = 0;  // the Unix time by which expiry is judged
   lock_demand lock = lock_demand::none;  // the lock held now; may be stronger than requested
   bool holds_bucket = false;             // it has also got the exclusive lock of the key's bucket (upgrade_memory.hpp)
+  std::uint32_t omitted_bytes = 0;       // not 0: `newest` lacks its value, which has this size
 
   friend bool operator==(const read_answer&, const read_answer&) = default;
 
@@ -286,6 +297,7 @@ struct read_answer {
   void serialize(Archive& archive, unsigned class_version) {
     archive & newest & judged_ms & lock;
     if (class_version >= 1) archive & holds_bucket;
+    if (class_version >= 2) archive & omitted_bytes;
   }
 };
 

@@ -60,12 +60,21 @@ request_cost cost_of_message(const Request& request, const std::vector<named_ran
   return {std::ranges::any_of(ranges, &named_range::is_read) ? cost_class::read : cost_class::small};
 }
 
+// A step may fetch values by many requests in a row. If these never waited, they would use up the time of all other reads.
+cost_class class_of(const participant_request& asked) {
+  if (std::holds_alternative<participant_list>(asked.body)) return cost_class::scan;
+  const auto* several = std::get_if<participant_reserve>(&asked.body);
+  const auto wants_value = [](const participant_read& read) { return read.value_bytes_max == any_value_bytes; };
+  // A promise takes one request, and would block others if its release overtook it.
+  if (several == nullptr || several->mode == reserve_mode::promised) return cost_class::small;
+  return std::ranges::count_if(several->reads, wants_value) > 1 ? cost_class::read : cost_class::small;
+}
+
 request_cost cost_with(const operation& op, const std::vector<named_range>& ranges) {
   if (std::holds_alternative<get_request>(op)) return {cost_class::read};
   if (const auto* read = std::get_if<etcd_read_request>(&op)) return cost_of_message(*read, ranges);
   if (const auto* write = std::get_if<etcd_write_request>(&op)) return cost_of_message(*write, ranges);
-  if (const auto* asked = std::get_if<participant_request>(&op))
-    return {std::holds_alternative<participant_list>(asked->body) ? cost_class::scan : cost_class::small};
+  if (const auto* asked = std::get_if<participant_request>(&op)) return {class_of(*asked)};
   if (is_any_of<get_by_bucket_request, scan_by_prefix_request, changes_request, etcd_watch_request, locks_request,
                 sessions_request>(op))
     return {cost_class::scan};

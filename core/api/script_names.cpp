@@ -81,6 +81,7 @@ class script_name_finder {
         const bool is_bucket = accept(kind::by) && accept(kind::bucket);
         if (!read_name(is_bucket ? script_name_kind::bucket : script_name_kind::key, word.space)) return false;
         last().is_read = true;
+        last().needs_value = last().needs_value || word.kind == kind::get;
         if (!is_snapshot_ && token_.kind != kind::at && token_.kind != kind::as) last().is_current = true;
         return true;
       }
@@ -91,13 +92,14 @@ class script_name_finder {
         if (!read_name(script_name_kind::key, word.space)) return false;
         last().is_written = last().is_current = true;
         last().is_read = last().is_read || word.kind == kind::add;
+        last().needs_value = last().needs_value || word.kind == kind::add || word.kind == kind::extend;
         return true;
       case kind::require:
         if (!read_name(script_name_kind::lock, word.space)) return false;
         last().is_read = last().is_current = true;
         return true;
       case kind::cmp:
-        if (last_) last().is_read = true;
+        if (last_) last().is_read = last().needs_value = true;
         return true;
       case kind::not_word:
         accept(kind::set);

@@ -1,6 +1,7 @@
 // Reads that must not wait for the disk (docs/internals/storage.md, "Reads from disk").
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -20,6 +21,28 @@ struct fetch_order {
   std::uint64_t number = 0;
   std::vector<fetch> fetches{};
   purpose of = purpose::request;
+};
+
+// After a miss, a reader tries further records, so that they are fetched together. This says how far it goes.
+class look_ahead_bound {
+ public:
+  // About one page of a list.
+  static constexpr std::size_t bytes_max = 1 << 20;
+
+  explicit look_ahead_bound(std::size_t records) : records_left_(records) {}
+
+  // Returns whether another record is to be tried, and counts it.
+  bool takes_next() {
+    if (records_left_ == 0 || is_full()) return false;
+    --records_left_;
+    return true;
+  }
+  void count(std::size_t bytes) { bytes_ += bytes; }
+  bool is_full() const { return bytes_ >= bytes_max; }
+
+ private:
+  std::size_t records_left_;
+  std::size_t bytes_ = 0;
 };
 
 class read_attempt;
@@ -42,7 +65,7 @@ class read_attempt {
   enum class ahead : std::uint16_t { few = 16, many = 4'096 };
 
   explicit read_attempt(const attemptable& of, ahead records = ahead::few)
-      : records_ahead(static_cast<std::size_t>(records)), of_(of), former_(of.attempt_reads(this)) {}
+      : records_ahead_(static_cast<std::size_t>(records)), of_(of), former_(of.attempt_reads(this)) {}
   read_attempt(const read_attempt&) = delete;
   read_attempt& operator=(const read_attempt&) = delete;
   ~read_attempt() { end(); }
@@ -50,11 +73,13 @@ class read_attempt {
   // Further reads wait again.
   void end() const { of_.attempt_reads(former_); }
   bool has_missed() const { return !missed.empty(); }
+  // A reader looks as far ahead as it has come, so a long walk misses only a few times.
+  look_ahead_bound ahead_of(std::size_t records_read) const { return look_ahead_bound(std::max(records_read, records_ahead_)); }
 
-  const std::size_t records_ahead;
   std::vector<fetch> missed;
 
  private:
+  const std::size_t records_ahead_;
   const attemptable& of_;
   read_attempt* const former_;
 };

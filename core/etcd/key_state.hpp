@@ -30,6 +30,11 @@ class key_state {
   virtual std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
                                     std::string* cut) const = 0;
 
+  // Likewise, but only the keys of what is visited are right.
+  virtual std::optional<error> walk_names(const key_range& range, const visitor& visit, std::string* cut) const {
+    return walk(range, visit, cut);
+  }
+
   std::optional<error> walk(const key_range& range, const visitor& visit, std::string* cut) const;
 };
 
@@ -45,8 +50,13 @@ class layered_state final : public key_state {
   using key_state::walk;
   std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
                             std::string* cut) const override;
+  std::optional<error> walk_names(const key_range& range, const visitor& visit, std::string* cut) const override;
 
  private:
+  using lower_walk = std::function<std::optional<error>(const visitor& visit, std::string* cut)>;
+  std::optional<error> lay_over(const lower_walk& below, std::string_view first, std::string_view end, const visitor& visit,
+                                std::string* cut) const;
+
   const key_state& below_;
   const changes& over_;
 };

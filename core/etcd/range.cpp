@@ -123,6 +123,8 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     return page;
   }
   bool is_cut = false;
+  bool is_only_counting = asked.count_only || (collected != 0 && at.taken >= collected && !known);
+  bool begins_counting = false;
   const auto add = [&](key_value&& found) {
     if (page.keys_looked_at == limits.keys || page.bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
       is_cut = true;
@@ -132,13 +134,17 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     page.bytes_looked_at += found.key.size() + found.value.size();
     ++at.count;
     at.last = found.key;
-    if (asked.count_only || !passes(asked, found)) return true;
-    if (collected != 0 && at.taken >= collected) return !known;
+    if (is_only_counting || !passes(asked, found)) return true;
+    const auto count_the_rest = [&] {
+      begins_counting = !known && !whole.is_one_key();
+      return false;
+    };
+    if (collected != 0 && at.taken >= collected) return count_the_rest();
     ++at.taken;
     // An unsorted range collects one key too many, only to see whether there are more.
     if (collected != 0 && at.taken == collected && !is_sorted(asked)) {
       page.answer.more = true;
-      return !known;
+      return count_the_rest();
     }
     if (asked.keys_only && asked.sort_target != sort_target::value) std::string().swap(found.value);
     page.bytes += found.key.size() + found.value.size() + bytes_beside_strings;
@@ -150,7 +156,12 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     return true;
   };
   std::string passed;
-  if (auto damage = state.walk(range, add, &passed)) {
+  auto damage = is_only_counting ? state.walk_names(range, add, &passed) : state.walk(range, add, &passed);
+  if (!damage && begins_counting) {
+    is_only_counting = true;
+    damage = state.walk_names({at.last + '\0', range.to}, add, &passed);
+  }
+  if (damage) {
     // After a miss, this page is evaluated again.
     if (is_counted && !after.empty()) counts->note_issued(in_full(after));
     return *damage;

@@ -84,7 +84,7 @@ class state_machine {
     explicit applied_versions(kv::persistent_space& keys) : keys_(keys) {}
 
     result<std::optional<kv::version>> latest(std::string_view key) const override {
-      auto found = keys_.written(std::string(key));
+      auto found = keys_.written(std::string(key), kv::any_value_bytes);
       if (!found) return found.error();
       return std::move(found->newest);
     }

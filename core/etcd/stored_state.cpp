@@ -51,24 +51,41 @@ std::optional<error> stored_state::walk(std::string_view first, std::string_view
   return walk_stamped(first, end, [&](key_value&& found, timestamp) { return visit(std::move(found)); }, cut);
 }
 
+std::optional<error> stored_state::walk_names(const key_range& range, const visitor& visit, std::string* cut) const {
+  // Without the index, the records are read all the same. The visitor gets them, so that it can count their bytes.
+  const auto visit_name = [&](std::string_view name, const kv::version& newest) {
+    return visit({.key = key_of_stored(name.substr(key_prefix.size())), .value = newest.value.str()});
+  };
+  return range.is_one_key() ? walk(range, visit, cut) : walk_present(range.from, range.to, true, visit_name, cut);
+}
+
 std::optional<error> stored_state::walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit,
                                                 std::string* cut) const {
+  std::optional<error> damage;
+  const auto visit_record = [&](std::string_view name, const kv::version& newest) {
+    auto found = key_value_of(key_of_stored(name.substr(key_prefix.size())), newest);
+    if (!found) damage = damaged(name);
+    return found && visit(std::move(*found), newest.modified);
+  };
+  const auto unread = walk_present(first, end, false, visit_record, cut);
+  return damage ? damage : unread;
+}
+
+std::optional<error> stored_state::walk_present(std::string_view first, std::string_view end, bool omits_values,
+                                                const version_visitor& visit, std::string* cut) const {
   std::string passed;
   // These keys have no expiry.
   const kv::key_walk asked{.range = stored_range(first, end),
                            .visible = visible_,
                            .live_at_ms = may_use_index_ ? std::optional(UINT64_MAX) : std::nullopt,
-                           .cut = cut != nullptr ? &passed : nullptr};
-  std::optional<error> damage;
-  const auto unread = versions_.walk_range(asked, [&](std::string_view name, const kv::version* newest) {
-    if (newest == nullptr || newest->is_tombstone) return kv::version_reader::step{};
-    auto found = key_value_of(key_of_stored(name.substr(key_prefix.size())), *newest);
-    if (!found) damage = damaged(name);
-    const bool goes_on = found && visit(std::move(*found), newest->modified);
+                           .cut = cut != nullptr ? &passed : nullptr,
+                           .omits_values = omits_values};
+  auto unread = versions_.walk_range(asked, [&](std::string_view name, const kv::version* newest) {
+    const bool goes_on = newest == nullptr || newest->is_tombstone || visit(name, *newest);
     return kv::version_reader::step{goes_on ? walk::next : walk::stop, {}};
   });
   if (!passed.empty()) *cut = key_of_stored(passed.substr(key_prefix.size()));
-  return damage ? damage : unread;
+  return unread;
 }
 
 std::optional<error> stored_state::find_each(const std::vector<std::string>& keys,

@@ -27,7 +27,8 @@ class stored_state final : public key_state {
   using key_state::walk;
   std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
                             std::string* cut) const override;
-  // The same, with the stamp at which each key was set.
+  std::optional<error> walk_names(const key_range& range, const visitor& visit, std::string* cut) const override;
+  // As walk(), with the stamp at which each key was set.
   using stamped_visitor = std::function<bool(key_value&& found, timestamp modified)>;
   std::optional<error> walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit,
                                     std::string* cut) const;
@@ -35,6 +36,10 @@ class stored_state final : public key_state {
   std::optional<error> find_each(const std::vector<std::string>& keys, const std::function<void(key_value&&)>& visit) const;
 
  private:
+  using version_visitor = std::function<bool(std::string_view name, const kv::version& newest)>;
+  std::optional<error> walk_present(std::string_view first, std::string_view end, bool omits_values, const version_visitor& visit,
+                                    std::string* cut) const;
+
   const kv::version_reader& versions_;
   timestamp visible_;
   bool may_use_index_;

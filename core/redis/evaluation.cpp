@@ -4,6 +4,7 @@
 
 #include "core/redis/lua_script.hpp"
 #include "core/redis/storage.hpp"
+#include "core/redis/words.hpp"
 
 namespace kahuna::redis {
 
@@ -12,12 +13,12 @@ namespace {
 // The most that a receipt needs besides the replies: for itself, and for each reply.
 constexpr std::size_t receipt_frame_bytes = 64, reply_frame_bytes = 4;
 
+}  // namespace
+
 error too_large(std::string_view what, std::size_t bytes_max) {
   return {errc::invalid_argument,
           "a command or transaction may " + std::string(what) + " at most " + std::to_string(bytes_max) + " bytes; split it"};
 }
-
-}  // namespace
 
 std::vector<kv::redis_key> keys_of(const kv::redis_step& step, const command_rows& rows) {
   std::vector<kv::redis_key> keys;
@@ -56,6 +57,17 @@ std::size_t commands_before(const kv::redis_step& step, const std::function<bool
   return std::max<std::size_t>(count, 1);
 }
 
+void for_each_needed_value(const kv::redis_step& step, const std::function<void(const key_space::name&)>& visit) {
+  for (const auto& command : step.commands)
+    if (const auto& row = *find_command(command.words[0]); needs_values(row, command))
+      for (const auto place : key_places(row, command))
+        visit({space_of(command.database), stored_key(command.database, command.words[place].view())});
+}
+
+bool returns_all_values(const kv::redis_step& step) {
+  return step.commands.size() == 1 && step.watched.empty() && is_word(step.commands[0].words[0], "mget");
+}
+
 evaluation::evaluation(kv::redis_step step, kv::limits bounds, std::size_t kept_bytes_max)
     : step_(std::move(step)), step_bytes_(kv::payload_bytes(step_)), kept_bytes_max_(kept_bytes_max), keys_(bounds) {}
 
@@ -64,17 +76,6 @@ evaluation::~evaluation() = default;
 std::size_t evaluation::kept_bytes() const {
   return step_bytes_ + keys_.written_bytes() + keys_.parsed_bytes + reply_bytes_ +
          (script_ != nullptr ? script_->kept_bytes() : 0);
-}
-
-bool evaluation::needs_value(const key_space::name& key) {
-  if (!valued_) {
-    valued_.emplace();
-    for (const auto& command : step_.commands)
-      if (const auto& row = *find_command(command.words[0]); needs_values(row, command))
-        for (const auto place : key_places(row, command))
-          valued_->emplace(space_of(command.database), stored_key(command.database, command.words[place].view()));
-  }
-  return valued_->contains(key);
 }
 
 void evaluation::compare_watched() {

@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +26,14 @@ std::optional<error> validate(const kv::redis_step& step);
 // Returns how many commands of a pipeline come before the first one with such a key, but at least 1. The step may be invalid.
 std::size_t commands_before(const kv::redis_step& step, const std::function<bool(const kv::redis_key&)>& is_barred);
 
+// These two require a valid step. The keys that the first does not visit may be loaded without their values.
+void for_each_needed_value(const kv::redis_step& step, const std::function<void(const key_space::name&)>& visit);
+// Whether the answer certainly has all of those values that are strings.
+bool returns_all_values(const kv::redis_step& step);
+
+// `what`: "return" or "write".
+error too_large(std::string_view what, std::size_t bytes_max);
+
 class evaluation {
  public:
   // Requires a valid step. A pipeline that writes ends before its answer exceeds `kept_bytes_max`, so that a repetition gets
@@ -35,8 +42,6 @@ class evaluation {
   ~evaluation();
 
   key_space& keys() { return keys_; }
-  // False: the key may be loaded without its value.
-  bool needs_value(const key_space::name& key);
 
   // Runs until the step has ended, or has used up `steps`, which it lowers. After an error, nothing must be written.
   std::optional<result<kv::redis_response>> run(std::uint64_t& steps);
@@ -55,8 +60,7 @@ class evaluation {
   const std::size_t step_bytes_;
   const std::size_t kept_bytes_max_;
   key_space keys_;
-  std::optional<std::set<key_space::name>> valued_;  // the keys whose values are needed, once that was asked
-  std::vector<std::pair<slot*, slot>> saved_;        // the keys of the present command, as they were before it
+  std::vector<std::pair<slot*, slot>> saved_;  // the keys of the present command, as they were before it
   std::unique_ptr<lua_script> script_;
   kv::redis_response response_;
   std::size_t reply_bytes_ = 0;

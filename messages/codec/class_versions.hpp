@@ -64,8 +64,8 @@ BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 3)
 BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 3)
 BOOST_CLASS_VERSION(kahuna::kv::script_response, 1)
-BOOST_CLASS_VERSION(kahuna::kv::participant_read, 1)
-BOOST_CLASS_VERSION(kahuna::kv::read_answer, 1)
+BOOST_CLASS_VERSION(kahuna::kv::participant_read, 2)
+BOOST_CLASS_VERSION(kahuna::kv::read_answer, 2)
 BOOST_CLASS_VERSION(kahuna::kv::etcd_watch_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
@@ -166,11 +166,11 @@ inline constexpr std::array<growth, 2> growths_of<kv::read_clock_request>{{{1, 0
 // Remarks on scripts.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::script_response>{{{6, 0}, {7, 1}}};
-// Locks of whole buckets.
+// Locks of whole buckets; reads without their values.
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::participant_read>{{{1, 0}, {7, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::participant_read>{{{1, 0}, {7, 1}, {9, 2}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::read_answer>{{{1, 0}, {7, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::read_answer>{{{1, 0}, {7, 1}, {9, 2}}};
 // Pages within a revision.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::etcd_watch_request>{{{5, 0}, {6, 1}}};

@@ -23,7 +23,7 @@ constexpr std::uint64_t enum_minimum(locking_mode) { return 0; }
 constexpr std::uint64_t enum_maximum(locking_mode) { return static_cast<std::uint64_t>(locking_mode::optimistic); }
 
 constexpr std::uint64_t enum_minimum(reserve_mode) { return 0; }
-constexpr std::uint64_t enum_maximum(reserve_mode) { return static_cast<std::uint64_t>(reserve_mode::confirmed); }
+constexpr std::uint64_t enum_maximum(reserve_mode) { return static_cast<std::uint64_t>(reserve_mode::given_back); }
 constexpr std::uint64_t enum_minimum(wait_order) { return 0; }
 constexpr std::uint64_t enum_maximum(wait_order) { return static_cast<std::uint64_t>(wait_order::first); }
 constexpr std::uint64_t enum_minimum(lock_demand) { return 0; }

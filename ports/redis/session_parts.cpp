@@ -13,6 +13,14 @@ namespace {
 // A step with so many keys ends well within its deadline, and does not hold its locks for long.
 constexpr std::size_t part_keys_max = 1'000;
 
+// Returns the keys of the next part after these were refused. A read has loaded values in vain, so it starts again from one key.
+std::size_t keys_after_refusal(const command_row& row, std::size_t keys) { return row.need == key_need::value ? 1 : (keys + 1) / 2; }
+
+// Parts double, but only until values of the last size fill three quarters of a reply.
+std::size_t keys_after_reply(std::size_t keys_max, std::size_t keys, std::size_t reply_bytes, std::size_t reply_bytes_max) {
+  return std::clamp<std::size_t>(reply_bytes_max / 4 * 3 * keys / reply_bytes, 1, std::min(part_keys_max, 2 * keys_max));
+}
+
 }  // namespace
 
 void session::serve_in_parts(const command_row& row) {
@@ -24,7 +32,7 @@ void session::serve_in_parts(const command_row& row) {
     if (const auto wrong = kv::validate_value(stored_string(words()[place]), "value", bounds())) return fail(*wrong);
   const auto keys = (words().size() - 1) / row.words_of_key();
   // A command that has arrived whole comes here after it was refused as one step.
-  const auto keys_max = std::min(part_keys_max, parts_ || is_continued_ ? keys : (keys + 1) / 2);
+  const auto keys_max = std::min(part_keys_max, parts_ || is_continued_ ? keys : keys_after_refusal(row, keys));
   if (!parts_) parts_.emplace(memory());
   send_part(row, 1, keys_max);
 }
@@ -38,11 +46,12 @@ void session::send_part(const command_row& row, std::size_t place, std::size_t k
   send_step({.commands = {std::move(part)}}, {&row},
             [=, this, &row, next = place + taken.size()](const auto& step, const result<kv::redis_response>& ran) {
               if (ran) {
-                if (take_part(*ran)) send_part(row, next, std::min(part_keys_max, 2 * keys_max));
+                if (take_part(*ran))
+                  send_part(row, next, keys_after_reply(keys_max, keys, ran->replies[0].size(), bounds().transaction_bytes_max()));
                 return;
               }
               const auto& why = ran.error();
-              if (why.code == errc::invalid_argument && keys > 1) return send_part(row, place, (keys + 1) / 2);
+              if (why.code == errc::invalid_argument && keys > 1) return send_part(row, place, keys_after_refusal(row, keys));
               // A command that has begun waits for its user's rate limit, which its own parts may have exhausted.
               const auto pause = parts_->has_begun && !is_ending_ && !is_no_memory_left(why) ? pause_in(why) : std::nullopt;
               if (!pause) return fail(why, step.may_write());

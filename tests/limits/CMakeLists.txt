@@ -13,6 +13,8 @@ endfunction()
 
 limits_test(limits_of_size table_test.py Page Size)
 limits_test(limits_of_nesting_and_rate table_test.py Nesting Rate)
+limits_test(limits_of_cold_values cold_values_test.py OneNode Pressure)
+limits_test(limits_of_cold_values_five_nodes cold_values_test.py FiveNodes)
 limits_test(limits_conduct conduct_test.py)
 limits_test(limits_of_large_etcd large_etcd_test.py)
 limits_test(limits_threads threads_test.py)

@@ -64,8 +64,12 @@ def simulate_cores(cores: int, folder: Path) -> str:
           for (int core = 0; core < CORES; ++core) CPU_SET_S(core, size, set);
           return 0;
         }"""
-    library = str(folder / "cores.so")
-    subprocess.run(["cc", "-shared", "-fPIC", f"-DCORES={cores}", "-xc", "-o", library, "-"], input=source, text=True, check=True)
+    return build_library(source.replace("CORES", str(cores)), folder)
+
+
+def build_library(source: str, folder: Path) -> str:
+    library = str(folder / "preloaded.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=source, text=True, check=True)
     return library
 
 
@@ -147,12 +151,12 @@ class Node:
 class Cluster:
     def __init__(self, count: int = 1, options: Sequence[str] = (), *, memory: int = 512 * MIB, is_secured: bool = False,
                  open_files: int = 0, cores: int = 0, has_redis: bool = False, planted_bug: str = "",
-                 relay: Optional[Callable[[int], int]] = None, disk: int = 0) -> None:
+                 relay: Optional[Callable[[int], int]] = None, disk: int = 0, preloaded: str = "") -> None:
         """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many.
 
         `relay` gets the port of each node, and returns the port at which the others are to reach it. More than three nodes are in
         three zones. If `memory` is 0, the nodes have the default budget and no cap. With `disk`, each data directory is a tmpfs of
-        this size, so the caller needs a mount namespace of its own.
+        this size, so the caller needs a mount namespace of its own. `preloaded` is C code that replaces functions of the nodes.
         """
         self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
         self.is_secured = is_secured
@@ -162,6 +166,8 @@ class Cluster:
         members = ",".join(f"{name}={address}" for name, address in advertised.items())
         try:
             environment = {"LD_PRELOAD": simulate_cores(cores, self.folder)} if cores else {}
+            if preloaded:
+                environment = {"LD_PRELOAD": build_library(preloaded, self.folder)}
             if threads := os.environ.get("KAHUNA_TEST_THREADS"):
                 environment["KAHUNA_PARTITION_THREADS"] = threads
             if planted_bug:

@@ -423,7 +423,7 @@ def transaction_reads(trial: Trial, caller: Caller) -> None:
         keys = redis_keys(65, start="large")
         succeeds(caller.ask_all([["SET", key, LARGE] for key in keys]))
         return trial.check(lambda count: caller.transaction([["STRLEN", key] for key in keys[:count]]), 64, is_counted=True)
-    *legal, excess = ({"op": "exists", "key": key} for key in large_keys(False))
+    *legal, excess = ({"op": "get", "key": key} for key in large_keys(False))
     fill_transaction(trial, caller, legal, excess, 8)
 
 

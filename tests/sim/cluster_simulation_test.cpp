@@ -133,6 +133,7 @@ const char* const rare_cases[] = {
     "sessions.used_after_its_end",
     "store.walk_cut",
     "time.steady_clock_stood_still",
+    "transaction.locks_given_back",
     "transaction.run_in_one_request",
     "transaction.script_yields",
     "transaction.whole_takes_locks",

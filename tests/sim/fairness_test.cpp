@@ -19,7 +19,7 @@ using namespace kahuna::testing;
 
 namespace {
 
-enum class style : std::uint8_t { script, two_buckets, write_first, list_first, mixed, neighbours };
+enum class style : std::uint8_t { script, two_buckets, write_first, list_first, mixed, neighbours, transfer_of_2, transfer_of_4 };
 
 class contention {
  public:
@@ -53,6 +53,7 @@ class contention {
     std::optional<client::transaction_attempts> attempts;
     std::deque<kv::transaction_step> steps;
     kv::transaction_request last;
+    std::vector<kv::wanted_lock> keys;  // of its call
 
     std::string seat() const { return "show/" + std::to_string(id); }
   };
@@ -60,6 +61,13 @@ class contention {
   void begin_call(caller& c) {
     c.began_us = simulation_.time().now_us();
     c.overtaken = 0;
+    c.keys = {{.key = c.seat()}};
+    if (c.how >= style::transfer_of_2) {
+      c.keys.clear();
+      while (c.keys.size() < (c.how == style::transfer_of_2 ? 2u : 4u))
+        if (const kv::wanted_lock account{.key = "account" + std::to_string(dice_.below(10))}; std::ranges::count(c.keys, account) == 0)
+          c.keys.push_back(account);
+    }
     c.attempts.emplace(client::transaction_options{}, timestamp_at(simulation_.time().wall_now_ms()), prng(dice_.next()));
     begin_attempt(c);
   }
@@ -77,6 +85,15 @@ class contention {
       const auto first = dice_.below(3);
       c.steps = {kv::get_request{.key = "show/" + std::to_string(first)},
                  kv::set_request{.key = "show/" + std::to_string(first + 1)}, kv::commit_step{}};
+    }
+    if (c.how >= style::transfer_of_2) {
+      kv::several_step reads;
+      kv::write_and_commit_step writes;
+      for (const auto& account : c.keys) {
+        reads.operations.insert(reads.operations.end(), {account, kv::get_request{.key = account.key}});
+        writes.writes.emplace_back(kv::set_request{.key = account.key, .value = "1"});
+      }
+      c.steps = {reads, writes};
     }
     if (c.how != style::neighbours && c.steps.size() > 1 && !c.attempts->locks().empty())
       c.steps.emplace_front(kv::lock_step{c.attempts->locks()});
@@ -102,7 +119,7 @@ class contention {
     if (const auto* failure = std::get_if<error>(&response)) {
       if (failure->code != errc::aborted) CAF_FAIL(failure->message);
       ++aborts;
-      return simulation_.time().at(c.attempts->lost({{.key = c.seat()}}).count(), [this, &c] { begin_attempt(c); });
+      return simulation_.time().at(c.attempts->lost(c.keys).count(), [this, &c] { begin_attempt(c); });
     }
     c.last.heard = kv::digest_of(c.last.heard, response);
     if (!c.steps.empty()) return ask_next(c);
@@ -147,6 +164,22 @@ CAF_TEST(no cycle through a bucket lasts until a wounded transaction is aborted)
     CAF_MESSAGE(run.commits << " commits, " << run.aborts << " aborts, " << run.pause_us_max << " us without a commit");
     CAF_CHECK(run.commits > 100 && run.pause_us_max < 400'000);
   }
+}
+
+// The first attempt asks for all its keys at once, and may be aborted. Its retry locks them ahead.
+CAF_TEST(transfers among ten keys are seldom aborted twice and never wait in a circle) {
+  for (const auto chosen : {style::transfer_of_2, style::transfer_of_4})
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      const contention run(seed, chosen, callers);
+      CAF_MESSAGE(run.commits << " commits, " << run.aborts << " aborts, " << run.pause_us_max << " us without a commit");
+      const bool is_of_2 = chosen == style::transfer_of_2;
+      CAF_CHECK_GREATER(run.commits, is_of_2 ? 500u : 150u);
+      CAF_CHECK_LESS(run.aborts, is_of_2 ? run.commits / 2 : run.commits * 5 / 4);
+      CAF_CHECK_LESS(run.pause_us_max, 400'000);
+    }
+  plant_bug("transaction.tried_locks_kept");
+  CAF_CHECK_GREATER(contention(1, style::transfer_of_4, callers).pause_us_max, 400'000);
+  plant_bug("");
 }
 
 CAF_TEST(both rules for buckets are needed) {

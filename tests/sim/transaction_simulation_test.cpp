@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "core/base/test_hooks/sometimes.hpp"
 #include "tests/sim/transactions/transaction_simulation.hpp"
 
 using namespace kahuna;
@@ -72,6 +73,7 @@ CAF_TEST(transactions are strictly serializable whatever fails) {
   CAF_CHECK(sums.committed > 0);
 #ifdef KAHUNA_FAULT_POINTS
   if (one == 0) CAF_CHECK_EQUAL(sums.deaths.size(), fault_points);
+  if (one == 0) CAF_CHECK(cases_reached().contains("transaction.locks_given_back"));
 #endif
   if (one == 0) CAF_CHECK(sums.several > 1000 && sums.written_and_committed > 1000 && sums.refused > 100);
   if (one == 0) CAF_CHECK(sums.repeated_answers[200] > 1000 && sums.repeated_answers[409] > 100 && sums.repeated_answers[412] > 100);

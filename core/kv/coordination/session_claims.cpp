@@ -79,7 +79,7 @@ void add_done(session_part& part, std::uint64_t floor, std::uint64_t claim) {
 // --- the record ---------------------------------------------------------------------------------------------------
 
 result<session_manager::read_record> session_manager::read(const std::string& key) {
-  auto newest = host_.keys_of(durability::persistent).written(key);
+  auto newest = host_.keys_of(durability::persistent).written(key, any_value_bytes);
   if (!newest) return newest.error();
   auto record = lock_record_of(newest->newest);
   if (!record) return record.error();

@@ -47,7 +47,7 @@ bool session_manager::try_end(std::uint64_t session, bool is_silent, instant now
   for (const auto& key : keys) {
     const auto created = found->held.at(key);
     auto known = read_ahead_.extract(key);
-    const auto newest = known ? result<written_version>({std::move(known.mapped()), 0}) : space.written(key);
+    const auto newest = known ? result<written_version>({{std::move(known.mapped())}, 0}) : space.written(key, 0);
     const bool is_its_own = newest && newest->newest && newest->newest->created == created;
     if (!newest || (!is_its_own && !KAHUNA_PLANTED("sessions.overwritten_key_deleted"))) continue;
     delete_request deletion;
@@ -88,9 +88,8 @@ bool session_manager::read_ahead(const std::vector<std::string>& keys) {
   missing.resize(slice_keys_);
   for (const auto* key : missing) {
     // A damaged key is not deleted.
-    auto found = host_.keys_of(durability::persistent).written(*key);
-    auto& newest = read_ahead_[*key] = found ? std::move(found->newest) : std::nullopt;
-    if (newest) newest->value = {};
+    auto found = host_.keys_of(durability::persistent).written(*key, 0);
+    read_ahead_[*key] = found ? std::move(found->newest) : std::nullopt;
   }
   return false;
 }

@@ -4,14 +4,15 @@
 
 namespace kahuna::kv {
 
-result<written_version> ephemeral_space::written(const std::string& key) {
+result<written_version> ephemeral_space::written(const std::string& key, std::uint32_t value_bytes_max) {
   store_->touch(key);
-  return written_version{*store_->latest(key), 0};
+  written_version found{{*store_->latest(key)}, 0};
+  found.omit_above(value_bytes_max);
+  return found;
 }
 
-result<readable_version> ephemeral_space::readable(const std::string& key, std::uint64_t now_ms) {
-  store_->touch(key);
-  return readable_version{*store_->latest(key), now_ms};
+result<readable_version> ephemeral_space::readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) {
+  return readable_version{*written(key, value_bytes_max), now_ms};
 }
 
 result<std::optional<version>> ephemeral_space::at_revision(const std::string& key, std::int64_t revision) {

@@ -18,11 +18,11 @@ class ephemeral_space final : public key_space {
   ephemeral_space(partition_id id, hlc& clock, ephemeral_memory budget)
       : id_(id), clock_(clock), budget_(std::move(budget)), store_(std::make_unique<ephemeral_store>(budget_)) {}
 
-  result<written_version> written(const std::string& key) override;
+  result<written_version> written(const std::string& key, std::uint32_t value_bytes_max) override;
   void write(const std::string& key, version newest, proposal_number, std::uint64_t) override {
     store_->put(key, std::move(newest));
   }
-  result<readable_version> readable(const std::string& key, std::uint64_t now_ms) override;
+  result<readable_version> readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) override;
   result<std::optional<version>> at_revision(const std::string& key, std::int64_t revision) override;
   timestamp visible() const override { return clock_.last(); }
   proposal_number last_change_within(std::string_view) const override { return 0; }

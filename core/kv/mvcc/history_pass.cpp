@@ -13,6 +13,8 @@ namespace {
 
 // Trying so many keys takes a few milliseconds.
 constexpr std::size_t looked_ahead_keys = 256;
+// Each version counts for so much, so that no more of them are tried than a step reads.
+constexpr std::size_t version_bytes_min = look_ahead_bound::bytes_max / removed_history::versions_max;
 
 constexpr std::uint64_t never_absent = std::numeric_limits<std::uint64_t>::max();
 
@@ -158,14 +160,13 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
 }
 
 void history_pass::look_ahead(const partition_store& store) const {
-  std::size_t keys = 0;
-  removed_history read;
+  look_ahead_bound ahead(looked_ahead_keys);
   for (const auto& [key, todo] : tasks_) {
-    if (++keys > looked_ahead_keys || read.is_full()) return;
+    if (!ahead.takes_next()) return;
     if (kind_ != pass_kind::count) static_cast<void>(store.latest(key));
-    const auto is_above_floor = [&read, floor = todo.floor](std::string_view name, const version& older) {
-      count_read(read, name, older);
-      return place{older.revision, older.is_tombstone} >= floor && !read.is_full();
+    const auto is_above_floor = [&ahead, floor = todo.floor](std::string_view name, const version& older) {
+      ahead.count(name.size() + std::max(older.value.size(), version_bytes_min));
+      return place{older.revision, older.is_tombstone} >= floor && !ahead.is_full();
     };
     // An absent key may lose all its versions.
     const auto from = todo.after.value_or(place{std::numeric_limits<std::int64_t>::max(), true});

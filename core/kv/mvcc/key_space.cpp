@@ -10,7 +10,7 @@ namespace {
 
 template <class Request>
 read_outcome evaluate_newest(key_space& keys, const Request& request, std::uint64_t now_ms) {
-  const auto found = keys.readable(request.key, now_ms);
+  const auto found = keys.readable(request.key, value_bytes_wanted(request), now_ms);
   if (!found) return {found.error()};
   return {kv::evaluate(request, found->newest, found->judged_ms), passed_expiry_ms(found->newest, found->judged_ms)};
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "core/api/operation.hpp"
+#include "core/kv/mvcc/bounded_version.hpp"
 #include "core/kv/mvcc/version_reader.hpp"
 
 namespace kahuna::kv {
@@ -18,14 +19,12 @@ namespace kahuna::kv {
 using proposal_number = std::uint64_t;
 
 // The newest version written, and the proposal that must be applied before an answer may reveal it.
-struct written_version {
-  std::optional<version> newest;
+struct written_version : bounded_version {
   proposal_number rests_on = 0;
 };
 
 // The newest version that reads see, and the Unix time at which its expiry is judged.
-struct readable_version {
-  std::optional<version> newest;
+struct readable_version : bounded_version {
   std::uint64_t judged_ms = 0;
 };
 
@@ -33,14 +32,14 @@ class key_space {
  public:
   virtual ~key_space() = default;
 
-  // Returns the version by which a write is evaluated.
-  virtual result<written_version> written(const std::string& key) = 0;
+  // Returns the version by which a write is evaluated. A value above the bound is omitted.
+  virtual result<written_version> written(const std::string& key, std::uint32_t value_bytes_max) = 0;
   // Reads see the version once the proposal is applied, or at once in a space without a log. `judged_ms`: Unix time of the
   // write's evaluation.
   virtual void write(const std::string& key, version newest, proposal_number proposal, std::uint64_t judged_ms) = 0;
 
   // As a read at this Unix time sees it.
-  virtual result<readable_version> readable(const std::string& key, std::uint64_t now_ms) = 0;
+  virtual result<readable_version> readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) = 0;
   virtual result<std::optional<version>> at_revision(const std::string& key, std::int64_t revision) = 0;
 
   // A list that begins now shows exactly the modifications up to this stamp.

@@ -38,18 +38,13 @@ cache_owner node_cache::open(partition_id partition) {
   return {partition.value, ++lives_};
 }
 
-bool node_cache::contains(cache_owner owner, std::string_view key) {
-  return locked(*this, shard_of(key))->find(key, owner, false) != nullptr;
-}
-
-bool node_cache::find(cache_owner owner, std::string_view key, bool is_use, std::optional<version>& newest) {
+std::optional<bounded_version> node_cache::find(cache_owner owner, std::string_view key, bool is_use) {
   const locked shard(*this, shard_of(key));
   const auto* found = shard->find(key, owner, is_use);
-  if (found != nullptr) newest = *found;
-  return found != nullptr;
+  return found != nullptr ? std::optional(*found) : std::nullopt;
 }
 
-void node_cache::put(cache_owner owner, std::string_view key, std::optional<version> newest) {
+void node_cache::put(cache_owner owner, std::string_view key, bounded_version newest) {
   locked(*this, shard_of(key))->put(key, std::move(newest), owner);
 }
 

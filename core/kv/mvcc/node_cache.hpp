@@ -31,10 +31,9 @@ class node_cache {
   // The versions of the partition's former owners are never found again, and give way like any others that are not used.
   cache_owner open(partition_id partition);
 
-  bool contains(cache_owner owner, std::string_view key);
-  // Returns false if the key is not known. See version_cache for these three.
-  bool find(cache_owner owner, std::string_view key, bool is_use, std::optional<version>& newest);
-  void put(cache_owner owner, std::string_view key, std::optional<version> newest);
+  // See version_cache for these three.
+  std::optional<bounded_version> find(cache_owner owner, std::string_view key, bool is_use);
+  void put(cache_owner owner, std::string_view key, bounded_version newest);
   void drop(cache_owner owner, std::string_view key);
 
   std::size_t bytes_of(cache_owner owner);

@@ -16,6 +16,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/read_attempt.hpp"
 #include "core/base/time.hpp"
+#include "core/kv/mvcc/bounded_version.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
 #include "core/kv/mvcc/session_table.hpp"
 #include "core/kv/mvcc/version_reader.hpp"
@@ -94,14 +95,16 @@ class digest_view {
 // What a fetch has found to be a key's newest version. The partition may read it only after the fetch has ended.
 struct fetched_version {
   bool is_known = false;
-  std::optional<version> newest{};
+  bounded_version found{};
 };
 
 class partition_store : public version_reader, public attemptable {
  public:
-  // Returns a fetch that does the work of latest(), which saves a second search. Its result is right unless the key is changed
-  // after this call. nullptr: the store has none for this key.
-  virtual fetch fetch_latest(std::string_view key, std::shared_ptr<fetched_version> into) const = 0;
+  // Like latest(), but omits a value above the bound if that saves reading it.
+  virtual result<bounded_version> latest_within(std::string_view key, std::uint32_t value_bytes_max) const = 0;
+  // Returns a fetch that does the work of latest_within(), which saves a second search. Its result is right unless the key is
+  // changed after this call. nullptr: the store has none for this key.
+  virtual fetch fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<fetched_version> into) const = 0;
 
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
   // key from the newest to the oldest, a tombstone before the version that it deleted; as long as visit returns true.

@@ -14,37 +14,45 @@ std::uint64_t needed_from_ms(const read_view& view) { return std::min(unix_ms(vi
 
 }  // namespace
 
-result<std::optional<version>> persistent_space::applied(const std::string& key) {
-  if (std::optional<version> cached; cache_->find(owner_, key, loaded_ == 0, cached)) {
+result<bounded_version> persistent_space::applied(const std::string& key, std::uint32_t value_bytes_max) {
+  if (auto cached = cache_->find(owner_, key, loaded_ == 0); cached && cached->serves(value_bytes_max)) {
     loaded_ == 0 ? ++cache_hits_ : --loaded_;
-    return cached;
+    cached->omit_above(value_bytes_max);
+    return std::move(*cached);
   }
   loaded_ == 0 ? ++cache_misses_ : --loaded_;
-  auto stored = store_.latest(key);
-  if (stored) cache_->put(owner_, key, *stored);
+  auto stored = store_.latest_within(key, value_bytes_max);
+  if (!stored) return stored;
+  stored->omit_above(value_bytes_max);
+  cache_->put(owner_, key, *stored);
   return stored;
 }
 
 // The key's next reader reports damage.
-std::vector<fetch> persistent_space::load(const std::string& key) {
-  if (cache_->contains(owner_, key)) return {};
+persistent_space::loaded_key persistent_space::load(const std::string& key, std::uint32_t value_bytes_max) {
   read_attempt attempt(store_);
-  auto stored = store_.latest(key);
-  if (!stored) return std::move(attempt.missed);
-  take_loaded(key, std::move(*stored));
-  return {};
+  auto stored = store_.latest_within(key, value_bytes_max);
+  if (!stored) return {.missed = std::move(attempt.missed)};
+  const auto read_bytes = stored->held_bytes();
+  stored->omit_above(value_bytes_max);
+  take_loaded(key, *stored);
+  const auto skipped_bytes = read_bytes - stored->held_bytes();
+  return {std::move(*stored), skipped_bytes};
 }
 
-void persistent_space::take_loaded(const std::string& key, std::optional<version> newest) {
+void persistent_space::take_loaded(const std::string& key, bounded_version newest) {
   ++cache_misses_;
   ++loaded_;
   cache_->put(owner_, key, std::move(newest));
 }
 
-result<written_version> persistent_space::written(const std::string& key) {
-  if (const auto under_way = overlay_.find(key); under_way != overlay_.end())
-    return written_version{under_way->second.newest, under_way->second.proposal};
-  auto newest = applied(key);
+result<written_version> persistent_space::written(const std::string& key, std::uint32_t value_bytes_max) {
+  if (const auto under_way = overlay_.find(key); under_way != overlay_.end()) {
+    written_version found{{under_way->second.newest}, under_way->second.proposal};
+    found.omit_above(value_bytes_max);
+    return found;
+  }
+  auto newest = applied(key, value_bytes_max);
   if (!newest) return newest.error();
   return written_version{std::move(*newest), 0};
 }
@@ -59,11 +67,11 @@ void persistent_space::write(const std::string& key, version newest, proposal_nu
 // Judges expiry as of now. If a modification of the key is under way, judges as of its evaluation: it may extend a live key,
 // which is then never absent, so no read may report it expired. The time is never below the applied stamp, since reads may have
 // reported expiries up to there.
-result<readable_version> persistent_space::readable(const std::string& key, std::uint64_t now_ms) {
+result<readable_version> persistent_space::readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) {
   auto judged_ms = now_ms;
   if (const auto under_way = overlay_.find(key); under_way != overlay_.end())
     judged_ms = std::max(unix_ms(store_.applied_stamp()), std::min(now_ms, under_way->second.judged_ms));
-  auto newest = applied(key);
+  auto newest = applied(key, value_bytes_max);
   if (!newest) return newest.error();
   return readable_version{std::move(*newest), judged_ms};
 }
@@ -108,7 +116,7 @@ void persistent_space::on_applied(const write_batch& batch, bool is_cached) {
   for (const auto& removal : batch.removals) cache_->drop(owner_, removal.key);
   for (const auto& mutation : batch.mutations) {
     if (is_cached)
-      cache_->put(owner_, mutation.key, mutation.version);
+      cache_->put(owner_, mutation.key, {mutation.version});
     else
       cache_->drop(owner_, mutation.key);
   }

@@ -26,14 +26,21 @@ class persistent_space final : public key_space {
   persistent_space(partition_id partition, const partition_store& store, std::shared_ptr<node_cache> cache, history_hold& held)
       : store_(store), held_(held), cache_(std::move(cache)), owner_(cache_->open(partition)) {}
 
-  // Brings the key's applied version into the cache, unless that would wait for the disk. Returns what it has missed.
-  std::vector<fetch> load(const std::string& key);
+  // Looking does not count as a use.
+  std::optional<bounded_version> cached(const std::string& key) { return cache_->find(owner_, key, false); }
+  struct loaded_key {
+    std::optional<bounded_version> found{};  // nullopt: it was missed, or is damaged
+    std::size_t skipped_bytes = 0;           // of a value that had to be read, although it is omitted
+    std::vector<fetch> missed{};
+  };
+  // Brings the key's applied version into the cache, unless that would wait for the disk.
+  loaded_key load(const std::string& key, std::uint32_t value_bytes_max);
   // Requires that this is the key's applied version.
-  void take_loaded(const std::string& key, std::optional<version> newest);
+  void take_loaded(const std::string& key, bounded_version newest);
 
-  result<written_version> written(const std::string& key) override;
+  result<written_version> written(const std::string& key, std::uint32_t value_bytes_max) override;
   void write(const std::string& key, version newest, proposal_number proposal, std::uint64_t judged_ms) override;
-  result<readable_version> readable(const std::string& key, std::uint64_t now_ms) override;
+  result<readable_version> readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) override;
   result<std::optional<version>> at_revision(const std::string& key, std::int64_t revision) override;
   timestamp visible() const override { return store_.applied_stamp(); }
   proposal_number last_change_within(std::string_view prefix) const override;
@@ -68,7 +75,7 @@ class persistent_space final : public key_space {
     std::uint64_t judged_ms = 0;
   };
 
-  result<std::optional<version>> applied(const std::string& key);
+  result<bounded_version> applied(const std::string& key, std::uint32_t value_bytes_max);
 
   const partition_store& store_;
   history_hold& held_;

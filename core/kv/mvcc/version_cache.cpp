@@ -11,15 +11,15 @@ constexpr std::size_t overhead_bytes = 240;
 
 }  // namespace
 
-const std::optional<version>* version_cache::find(std::string_view key, cache_owner owner, bool is_use) {
+const bounded_version* version_cache::find(std::string_view key, cache_owner owner, bool is_use) {
   const auto found = by_key_.find(name{key, owner});
   if (found == by_key_.end()) return nullptr;
   (*found)->is_used |= is_use;
   return &(*found)->newest;
 }
 
-void version_cache::put(std::string_view key, std::optional<version> newest, cache_owner owner) {
-  const auto bytes = static_cast<std::uint32_t>(key.size() + (newest ? newest->value.size() : 0) + overhead_bytes);
+void version_cache::put(std::string_view key, bounded_version newest, cache_owner owner) {
+  const auto bytes = static_cast<std::uint32_t>(key.size() + newest.held_bytes() + overhead_bytes);
   if (bytes > bytes_max_) return drop(key, owner);
   if (bytes_of_.size() <= owner.partition) bytes_of_.resize(owner.partition + 1);
   bytes_of_[owner.partition] += bytes;

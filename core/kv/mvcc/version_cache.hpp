@@ -2,7 +2,7 @@
 // then it gets a second chance. An exact order of use would cost two more cache misses for each read.
 //
 // Holds what the store holds, never more: whoever applies an entry puts or drops each key that it changes. "The key was
-// never set" is remembered too. Not thread safe.
+// never set" is remembered too, and so is a version whose value nobody has wanted. Not thread safe.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
-#include "core/kv/mvcc/write_batch.hpp"
+#include "core/kv/mvcc/bounded_version.hpp"
 
 namespace kahuna::kv {
 
@@ -32,11 +32,10 @@ class version_cache {
   // 0 keeps nothing.
   explicit version_cache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // nullptr: not known. Good until the next call. An empty optional: known to have no version.
-  // Only a use earns a second chance.
-  const std::optional<version>* find(std::string_view key, cache_owner owner = {}, bool is_use = true);
+  // nullptr: not known. Good until the next call. Only a use earns a second chance.
+  const bounded_version* find(std::string_view key, cache_owner owner = {}, bool is_use = true);
 
-  void put(std::string_view key, std::optional<version> newest, cache_owner owner = {});
+  void put(std::string_view key, bounded_version newest, cache_owner owner = {});
   void drop(std::string_view key, cache_owner owner = {});
 
   std::size_t bytes() const { return bytes_; }
@@ -45,7 +44,7 @@ class version_cache {
  private:
   struct item {
     std::string key;
-    std::optional<version> newest;
+    bounded_version newest;
     cache_owner owner;
     std::uint32_t bytes = 0;
     bool is_used = false;

@@ -21,6 +21,7 @@
 
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/txn/partition_request.hpp"
+#include "core/kv/txn/value_room.hpp"
 
 namespace kahuna::kv {
 
@@ -34,6 +35,8 @@ struct lacked_reads {
   std::vector<fetch> missed{};
   std::vector<fetched_key> keys{};  // that these fetches are for
   std::uint64_t awaited = 0;        // an order under way for another of its keys; 0: there is none
+  value_room room{};                // for the values of its answer
+  std::size_t skipped_bytes = 0;    // of values that were read only to learn the rest of their versions
 
   bool is_empty() const { return missed.empty() && awaited == 0; }
 };

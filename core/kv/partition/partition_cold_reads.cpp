@@ -1,8 +1,8 @@
 // Keeps the partition core from waiting for the disk (docs/internals/storage.md, "Reads from disk").
 //
-// The keys that a request names are loaded into the cache before it is evaluated. A request that finds its keys only while it
-// reads is evaluated in a read_attempt, and abandoned if that ends with an error. Either way it is admitted anew after the
-// fetches, so that all its checks are made in the moment of its evaluation.
+// The keys that a request names are loaded into the cache before it is evaluated, with those values that it needs and its answer
+// can hold. A request that finds its keys only while it reads is evaluated in a read_attempt, and abandoned if that ends with an
+// error. Either way it is admitted anew after the fetches, so that all its checks are made in the moment of its evaluation.
 #include <algorithm>
 #include <iterator>
 #include <type_traits>
@@ -11,6 +11,7 @@
 #include "core/base/overloaded.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
+#include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/partition/partition_core.hpp"
 
 namespace kahuna::kv {
@@ -20,23 +21,28 @@ namespace {
 // A request that has missed so often waits for the disk, since its data may not fit in memory at once.
 constexpr std::uint8_t misses_max = 32;
 
-// Calls `visit` for each persistent key whose newest version the request reads.
+// The version is dropped if the budget has no room for its value. Its request then finds it in the kernel's page cache.
+struct claimed_version : fetched_version {
+  explicit claimed_version(std::shared_ptr<memory_budget> budget) : claim(std::move(budget)) {}
+
+  memory_claim claim;
+};
+
+// Calls `visit` for each persistent key whose newest version the request reads, with the bound on its value.
 template <class Visit>
 void for_each_read_key(const participant_request& asked, const Visit& visit) {
-  const auto each = [&](const auto& all) {
-    for (const auto& one : all)
-      if (one.space == durability::persistent) visit(one.key);
-  };
   const auto of_read = [&](const participant_read& read) {
-    if (read.space == durability::persistent && !read.is_bucket) visit(read.key);
+    if (read.space == durability::persistent && !read.is_bucket) visit(read.key, read.value_bytes_max);
   };
   std::visit(overloaded{of_read,
                         [&](const participant_reserve& several) {
-                          each(several.keys);
-                          std::ranges::for_each(several.reads, of_read);
+                          for (const auto& one : several.keys) of_read({one.space, one.key});
+                          if (several.mode != reserve_mode::given_back) std::ranges::for_each(several.reads, of_read);
                         },
                         [&](const auto& body) {
-                          if constexpr (requires { body.seen; }) each(body.seen.keys);
+                          if constexpr (requires { body.seen; })
+                            for (const auto& was : body.seen.keys)
+                              if (was.space == durability::persistent) visit(was.key, value_bytes_validated(was));
                         }},
              asked.body);
 }
@@ -48,12 +54,18 @@ void for_each_read_key(const operation& op, const Visit& visit) {
         if constexpr (std::is_same_v<Request, participant_request>) {
           for_each_read_key(request, visit);
         } else if constexpr (std::is_same_v<Request, restore_request>) {
-          for (const auto& one : request.keys) visit(one.key);
+          for (const auto& one : request.keys) visit(one.key, 0);
         } else if constexpr (requires { request.key; }) {
-          if (space_of(op) == durability::persistent) visit(request.key);
+          if (space_of(op) == durability::persistent) visit(request.key, value_bytes_wanted(request));
         }
       },
       op);
+}
+
+value_room room_of(const operation& op) {
+  const auto* asked = std::get_if<participant_request>(&op);
+  const auto* several = asked != nullptr ? std::get_if<participant_reserve>(&asked->body) : nullptr;
+  return several != nullptr ? value_room(voted_bytes_max, several->keys.size() + several->reads.size()) : value_room();
 }
 
 // Whether the evaluation finds its keys while it reads, and has no effect before its reads have succeeded.
@@ -83,19 +95,46 @@ bool is_attempted(const operation& op) {
 
 bool partition_core::may_miss(const partition_request& request) { return !request.is_internal && request.misses < misses_max; }
 
-void partition_core::load(const std::string& key, lacked_reads& lacked) {
-  if (const auto order = cold_.requests.order_for(key); order != 0) {
+// After a miss, the room that is left is unknown. A further value is then read only if it is within its share, or once its size is
+// known and fits.
+void partition_core::load(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here) {
+  if (lacked.room.is_full()) return;
+  if (const auto order = waits_here ? cold_.requests.order_for(key) : 0; order != 0) {
     lacked.awaited = order;
     return;
   }
-  auto missed = persistent_.load(key);
-  if (missed.empty()) return;
-  auto found = std::make_shared<fetched_version>();
-  if (auto whole = store_.fetch_latest(key, found))
-    lacked.missed.push_back(std::move(whole));
-  else
-    std::ranges::move(missed, std::back_inserter(lacked.missed));
-  lacked.keys.push_back({key, std::move(found)});
+  auto found = persistent_.cached(key);
+  if (!found) found = read_or_fetch(key, lacked.is_empty() ? value_bytes_max : std::min(value_bytes_max, lacked.room.share()), lacked, waits_here);
+  if (!found) return;
+  const auto bytes = found->held_bytes() + found->omitted_bytes;
+  if (bytes <= value_bytes_max && lacked.room.take(bytes) && found->omitted_bytes != 0) read_or_fetch(key, any_value_bytes, lacked, waits_here);
+}
+
+// The index has no rows for expired keys, so their values are read in vain. The reading threads do that beyond the size of a vote.
+std::optional<bounded_version> partition_core::read_or_fetch(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked,
+                                                             bool waits_here) {
+  if (waits_here && lacked.skipped_bytes > voted_bytes_max && add_fetch(key, value_bytes_max, lacked, waits_here)) return std::nullopt;
+  auto [found, skipped_bytes, missed] = persistent_.load(key, value_bytes_max);
+  lacked.skipped_bytes += skipped_bytes;
+  if (missed.empty() || add_fetch(key, value_bytes_max, lacked, waits_here)) return std::move(found);
+  std::ranges::move(missed, std::back_inserter(lacked.missed));
+  if (waits_here) lacked.keys.push_back({key, nullptr});
+  return std::nullopt;
+}
+
+bool partition_core::add_fetch(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here) {
+  auto fetched = std::make_shared<claimed_version>(options_.request_budget);
+  auto read = store_.fetch_latest(key, value_bytes_max, fetched);
+  if (read == nullptr) return false;
+  lacked.missed.emplace_back([read = std::move(read), fetched, value_bytes_max, waits_here] {
+    read();
+    fetched->found.omit_above(value_bytes_max);
+    if (waits_here && fetched->claim.resize(fetched->found.held_bytes())) return;
+    fetched->is_known = false;
+    fetched->found = {};
+  });
+  if (waits_here) lacked.keys.push_back({key, std::move(fetched)});
+  return true;
 }
 
 void partition_core::await_fetches(partition_request request, lacked_reads lacked) {
@@ -110,14 +149,14 @@ void partition_core::evaluate_without_waiting(partition_request request, instant
       return await_fetches(std::move(request), {.awaited = order});
   if (!may_miss(request)) return evaluate_here();
   const bool has_attempt = is_attempted(request.op);
-  lacked_reads lacked;
+  lacked_reads lacked{.room = room_of(request.op)};
   if (window().has_shed() && is_leader()) {
     read_attempt attempt(store_);
     // The evaluation reports damage.
     static_cast<void>(why_not_recalled(request));
     lacked.missed = std::move(attempt.missed);
   }
-  if (!has_attempt) for_each_read_key(request.op, [&](const std::string& key) { load(key, lacked); });
+  if (!has_attempt) for_each_read_key(request.op, [&](const std::string& key, std::uint32_t bytes_max) { load(key, bytes_max, lacked); });
   if (!lacked.is_empty()) return await_fetches(std::move(request), std::move(lacked));
   if (!has_attempt) return evaluate_here();
 
@@ -139,8 +178,8 @@ bool partition_core::abandons(std::uint64_t origin, const operation_response& re
 partition_core::due_requests partition_core::take_fetched(std::uint64_t number, instant now) {
   if (auto damage = modes_.on_fetched(number)) fail(std::move(*damage));
   auto [keys, requests, work] = cold_.requests.take(number);
-  for (const auto& [key, found] : keys)
-    if (found != nullptr && found->is_known) persistent_.take_loaded(key, found->newest);
+  for (const auto& [key, fetched] : std::exchange(keys, {}))
+    if (fetched != nullptr && fetched->is_known) persistent_.take_loaded(key, fetched->found);
   for (auto& request : requests) {
     memory_.let_go(bytes_while_waiting(request));
     // A follower has applied more entries meanwhile, and asks its leader again.

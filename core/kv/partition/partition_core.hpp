@@ -275,7 +275,12 @@ class partition_core final : private etcd::host {
 
   // --- partition_cold_reads.cpp
   static bool may_miss(const partition_request& request);
-  void load(const std::string& key, lacked_reads& lacked);
+  // `waits_here`: the request will wait at this partition, which can therefore cache what is fetched for it.
+  void load(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here = true);
+  // Returns nullopt if the key has to be fetched, or is damaged.
+  std::optional<bounded_version> read_or_fetch(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here);
+  // Returns false if the store has no fetch for this key.
+  bool add_fetch(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here);
   void await_fetches(partition_request request, lacked_reads lacked);
   void evaluate_without_waiting(partition_request request, instant now);
   // Returns true if the response is the error of a miss. It is not sent, and its request is evaluated again later.

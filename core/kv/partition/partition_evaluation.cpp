@@ -28,11 +28,11 @@ static_assert(request_lead_ms_max + request_age_ms_max < request_window::retenti
 constexpr std::size_t receipt_bytes_on_full_disks_max = 1024;
 
 // Whether the operation adds no data except by making keys expire sooner. That writes their values anew, but frees them later.
-bool only_shortens_lives(const operation& op, const version_reader& store, std::uint64_t now_ms) {
+bool only_shortens_lives(const operation& op, const partition_store& store, std::uint64_t now_ms) {
   const auto is_sooner = [&](const std::string& key, std::uint64_t expires_at_ms) {
-    const auto newest = store.latest(key);
-    if (!newest || !*newest || expires_at_ms == 0) return false;
-    return (*newest)->expires_at_ms == 0 || expires_at_ms < (*newest)->expires_at_ms;
+    const auto found = store.latest_within(key, 0);
+    if (!found || !found->newest || expires_at_ms == 0) return false;
+    return found->newest->expires_at_ms == 0 || expires_at_ms < found->newest->expires_at_ms;
   };
   if (const auto* extend = std::get_if<extend_request>(&op))
     return extend->lifetime_ms() > 0 && is_sooner(extend->key, now_ms + static_cast<std::uint64_t>(extend->lifetime_ms()));
@@ -249,7 +249,7 @@ void partition_core::evaluate_write(const partition_request& request, const Requ
       return reply_when_certain(why->rests_on, waiting_reply(request.origin, std::move(why->why), false), now);
     session_manager_.heard(op.session, now);
   }
-  const auto current = keys_of(op.space).written(op.key);
+  const auto current = keys_of(op.space).written(op.key, value_bytes_wanted(op));
   if (!current) return reply_now(request.origin, current.error());
   const auto stamp = next_stamp({});
   auto decision = kv::evaluate(op, current->newest, stamp);
@@ -378,7 +378,7 @@ void partition_core::write(const std::string& key, version effect, bool keeps_se
 // version.
 version* partition_core::replaced_without_history(const std::string& key) {
   if (auto* earlier = proposals_.replaceable_version(key)) return earlier;
-  if (const auto before = persistent_.written(key); before && before->newest)
+  if (const auto before = persistent_.written(key, 0); before && before->newest)
     proposals_.batch().removals.push_back({key, before->newest->revision, before->newest->is_tombstone});
   return nullptr;
 }

@@ -27,7 +27,7 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
   const auto& asked = std::get<mode_request>(request.op);
   if (has_kept_answer(request) && answer_repeated(request)) return;
   const std::string key(mode_key);
-  const auto current = persistent_.written(key);
+  const auto current = persistent_.written(key, any_value_bytes);
   if (!current) return reply_now(request.origin, current.error());
   if (!asked.is_change()) return answer_when_certain(current->rests_on, request.origin, answer_of_mode(), now);
   if (auto refusal = refusal_of(modes_.current(), asked, request.client))
@@ -76,7 +76,7 @@ void partition_core::evaluate_restore(const partition_request& request, instant 
   std::vector<std::optional<version>> before;
   before.reserve(keys.size());
   for (const auto& key : keys) {
-    auto current = persistent_.written(key.key);
+    auto current = persistent_.written(key.key, 0);
     if (!current) return reply_now(request.origin, current.error());
     before.push_back(std::move(current->newest));
   }

@@ -1,7 +1,6 @@
 #include "core/kv/partition/whole_transaction_runner.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -27,11 +26,17 @@ constexpr std::size_t work_of_request = 5;
 constexpr std::size_t work_of_key = 4;
 constexpr std::size_t bytes_for_work = 64;
 constexpr std::size_t steps_for_work = 20;
+// Of each script, whatever the others have taken. Their steps count as work, so later ones wait for the next turn.
+constexpr std::uint64_t runner_steps_max = script_steps_at_once + script_slice_steps;
+
+std::uint32_t value_bytes_for(const whole_transaction& whole, const key_name& name) {
+  return whole.wanted().at(name).use == value_use::none ? 0 : any_value_bytes;
+}
 
 }  // namespace
 
 whole_transaction_runner::whole_transaction_runner(finder find, timestamp stamp, instant now)
-    : find_(std::move(find)), stamp_(stamp), now_(now), spare_steps_(script_slice_steps) {}
+    : find_(std::move(find)), stamp_(stamp), now_(now) {}
 
 std::set<partition_id> whole_transaction_runner::take_written() {
   written_bytes_ = 0;
@@ -93,13 +98,28 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   }
   all.emplace(anchor.id_, &anchor);
   work_ += work_of_key * keys.keys.size();
+  for (const auto& [partition, core] : all)
+    if (core->is_in_charge() && !core->is_serving()) {
+      KAHUNA_SOMETIMES("transaction.whole_waits_for_paused_partition");
+      ++request.waits;
+      core->wait_until_serving(std::move(request));
+      return true;
+    }
   // The manager knows what each mode and a full disk refuse.
   const auto is_plain = [](const auto& part) {
     return part.second->is_serving() && part.second->modes_.current().mode == partition_mode::open &&
            part.second->room_.takes_data;
   };
   if (!std::ranges::all_of(all, is_plain)) return false;
-  if (!load(anchor, request, keys, all)) return true;
+  if (partition_core::may_miss(request)) {
+    auto lacked = load(anchor, whole, keys, all);
+    if (lacked.room.is_full()) return false;
+    if (!lacked.is_empty()) {
+      KAHUNA_SOMETIMES("cold.transaction_waits");
+      anchor.await_fetches(std::move(request), std::move(lacked));
+      return true;
+    }
+  }
   if (whole.may_write()) {
     if (anchor.kept_.why_not_recalled(request.client)) return false;
     if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
@@ -115,14 +135,12 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   auto stamp = stamp_;
   for (const auto& [partition, core] : all) stamp = std::max(stamp, core->last_stamp());
   ++stamp;
-  const auto found = read(keys, all, stamp);
+  const auto found = read(whole, keys, all, stamp);
   if (found == reading::unfit) return false;
   auto provisional = stamp;
-  const auto allowed = script_steps_at_once + spare_steps_;
-  auto steps = allowed;
+  auto steps = runner_steps_max;
   whole.run(keys, provisional, steps);
-  work_ += (allowed - steps) / steps_for_work;
-  spare_steps_ = std::min(spare_steps_, steps);
+  work_ += (runner_steps_max - steps) / steps_for_work;
   if (!whole.has_ended() || keys.written_bytes > runner_bytes_max) return false;
   auto answer = whole.take_answer();
   if (payload_bytes(answer) > runner_bytes_max) return false;
@@ -153,31 +171,24 @@ bool whole_transaction_runner::find_parts(const partition_core& anchor, const wh
                                           parts& all) const {
   const auto& slices = anchor.options_.slices;
   if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > runner_keys_max) return false;
-  for (const auto& [name, lock] : whole.wanted()) {
+  for (const auto& [name, wanted] : whole.wanted()) {
     const auto partition = routing::partition_of_key(*slices, name.second);
     if (name.first != durability::persistent) return false;
     all.emplace(partition, find_(partition));
-    keys.keys.emplace_hint(keys.keys.end(), name, working_key{.partition = partition, .lock = lock});
+    keys.keys.emplace_hint(keys.keys.end(), name, working_key{.partition = partition, .lock = wanted.lock});
   }
   return true;
 }
 
-// False: it waits at the anchor for the disk. Only the anchor knows which keys are being fetched for it.
-bool whole_transaction_runner::load(partition_core& anchor, partition_request& request, const working_set& keys,
-                                    const parts& all) {
-  if (!partition_core::may_miss(request)) return true;
-  lacked_reads lacked;
+// It would wait at the anchor for the disk.
+lacked_reads whole_transaction_runner::load(const partition_core& anchor, const whole_transaction& whole, const working_set& keys,
+                                            const parts& all) {
+  lacked_reads lacked{.room = {runner_bytes_max, keys.keys.size()}};
   for (const auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
-    if (&core == &anchor)
-      anchor.load(name.second, lacked);
-    else
-      std::ranges::move(core.persistent_.load(name.second), std::back_inserter(lacked.missed));
+    core.load(name.second, value_bytes_for(whole, name), lacked, &core == &anchor);
   }
-  if (lacked.is_empty()) return true;
-  KAHUNA_SOMETIMES("cold.transaction_waits");
-  anchor.await_fetches(std::move(request), std::move(lacked));
-  return false;
+  return lacked;
 }
 
 // False: it waits at one of the partitions, as a single operation does. If it took locks instead, each later transaction on a
@@ -195,13 +206,14 @@ bool whole_transaction_runner::pass_others(partition_request& request, const wor
 }
 
 // An answer that reveals an expiry needs an entry with a later stamp (partition_core.hpp, invariant 6).
-whole_transaction_runner::reading whole_transaction_runner::read(working_set& keys, const parts& all, timestamp stamp) {
+whole_transaction_runner::reading whole_transaction_runner::read(const whole_transaction& whole, working_set& keys, const parts& all,
+                                                                 timestamp stamp) {
   const auto now_ms = unix_ms(stamp);
   auto found = reading::applied;
   std::size_t bytes = 0;
   for (auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
-    auto current = core.persistent_.written(name.second);
+    auto current = core.persistent_.written(name.second, value_bytes_for(whole, name));
     if (!current) return reading::unfit;
     entry.base = std::move(current->newest);
     entry.was_live = entry.base && entry.base->is_live(now_ms);

@@ -25,6 +25,7 @@ namespace kahuna::kv {
 
 class partition_core;
 class whole_transaction;
+struct lacked_reads;
 struct working_set;
 
 class whole_transaction_runner {
@@ -55,16 +56,15 @@ class whole_transaction_runner {
   bool try_to_run(partition_core& anchor, partition_request& request);
   std::size_t commands_to_run(const partition_core& anchor, const transaction_step& step) const;
   bool find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys, parts& all) const;
-  static bool load(partition_core& anchor, partition_request& request, const working_set& keys, const parts& all);
+  static lacked_reads load(const partition_core& anchor, const whole_transaction& whole, const working_set& keys, const parts& all);
   bool pass_others(partition_request& request, const working_set& keys, const parts& all) const;
   enum class reading : std::uint8_t { applied, needs_entry, unfit };
-  static reading read(working_set& keys, const parts& all, timestamp stamp);
+  static reading read(const whole_transaction& whole, working_set& keys, const parts& all, timestamp stamp);
   void write(const working_set& keys, const parts& all, timestamp stamp);
 
   finder find_;
   timestamp stamp_;
   instant now_;
-  std::uint64_t spare_steps_;  // for scripts that take more than a few
   std::size_t work_ = 0;
   std::set<partition_id> written_;
   std::size_t written_bytes_ = 0;

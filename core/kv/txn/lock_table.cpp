@@ -149,6 +149,14 @@ void lock_table::release(const transaction_id& owner) {
   std::erase(granted_, owner);
 }
 
+void lock_table::release(const transaction_id& owner, const std::string& resource) {
+  const auto found = owners_.find(owner);
+  if (found == owners_.end() || std::erase(found->second.held, resource) == 0) return;
+  let_go(resources_.at(resource), owner);
+  grant_waiters(resource);
+  forget_if_idle(owner);
+}
+
 void lock_table::release_held(const transaction_id& owner) {
   const auto found = owners_.find(owner);
   if (found == owners_.end()) return;
@@ -232,9 +240,9 @@ std::vector<transaction_id> lock_table::blocked_by(const transaction_id& holder,
   return blocked;
 }
 
-bool lock_table::holds_any(const transaction_id& owner) const {
+bool lock_table::holds_any(const transaction_id& owner, std::string_view prefix) const {
   const auto found = owners_.find(owner);
-  return found != owners_.end() && !found->second.held.empty();
+  return found != owners_.end() && std::ranges::any_of(found->second.held, [&](const std::string& name) { return name.starts_with(prefix); });
 }
 
 bool lock_table::holds(const transaction_id& owner, std::string_view resource) const {

@@ -49,6 +49,8 @@ class lock_table {
 
   // Lets go of everything, and waits for nothing any more.
   void release(const transaction_id& owner);
+  // Lets go of one resource, if it is held.
+  void release(const transaction_id& owner, const std::string& resource);
   // Waits no longer; keeps what is held.
   void stop_waiting(const transaction_id& owner);
   // Lets go of what is held; goes on waiting.
@@ -67,7 +69,8 @@ class lock_table {
   // Returns those of the resource's `most` oldest waiters that have this holder among their blockers.
   std::vector<transaction_id> blocked_by(const transaction_id& holder, const std::string& resource, std::size_t most) const;
 
-  bool holds_any(const transaction_id& owner) const;
+  // Of the resources whose names begin so.
+  bool holds_any(const transaction_id& owner, std::string_view prefix = {}) const;
   bool holds(const transaction_id& owner, std::string_view resource) const;
   bool holds_only(const transaction_id& owner, const std::string& resource, lock_mode mode) const;
   // Resources and modes.

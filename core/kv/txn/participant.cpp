@@ -384,8 +384,7 @@ wait_order participant::order_of_wait(const operation& op, const txn::transactio
   const auto order = order_of(op);
   if (order == wait_order::out_of_order || is_single_operation(owner) || !locks_.holds_any(owner)) return order;
   const auto keys = key_resources_in(locks_.awaited_by(owner));
-  const auto is_its_key = [&](const auto& held) { return held.first.starts_with(keys); };
-  return !keys.empty() && std::ranges::any_of(locks_.held_by(owner), is_its_key) ? wait_order::out_of_order : wait_order::in_order;
+  return !keys.empty() && locks_.holds_any(owner, keys) ? wait_order::out_of_order : wait_order::in_order;
 }
 
 bool participant::is_reservation(const txn::transaction_id& id) const {

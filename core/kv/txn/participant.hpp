@@ -42,6 +42,9 @@ namespace kahuna::kv {
 // About how much room these writes take in a log entry.
 std::size_t bytes_of(const std::vector<intended_write>& writes);
 
+// Returns the bound for reading a key that is validated. Only the record of a required lock is judged by its value.
+inline std::uint32_t value_bytes_validated(const observed_key& was) { return was.required_token != timestamp{} ? any_value_bytes : 0; }
+
 class participant {
  public:
   // Both must outlive it.
@@ -174,11 +177,18 @@ class participant {
                 instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const read_point_request& body,
                 instant now);
+  // Returns the lock that an interactive transaction gets for a key. Requires that the transaction is known.
+  lock_demand guess_lock(const txn::transaction_id& id, const std::string& resource, lock_demand asked, instant now);
   // Returns the answer without the version; nullopt: the request waits.
   std::optional<read_answer> lock_for(const partition_request& request, const participant_request& asked,
                                       const participant_read& read, instant now);
+  // Likewise, but nullopt means that the key is not free, and nothing waits.
+  std::optional<read_answer> try_lock_for(const participant_request& asked, const participant_read& read, instant now);
+  void give_back(const participant_request& asked, const std::vector<participant_read>& reads);
+  // Releases the intent lock on the read's bucket, unless the transaction holds a key there.
+  void release_needless_intent(const txn::transaction_id& id, const participant_read& read);
   // Adds the version, and returns the proposal that it rests on.
-  result<proposal_number> read_into(read_answer& found, const participant_read& read);
+  result<proposal_number> read_into(read_answer& found, const participant_read& read, std::uint32_t value_bytes_max);
   bool is_reader_starving() const;
   void promise_reserved(const partition_request& request, const participant_request& asked,
                         const std::vector<participant_read>& reads, vote verdict);

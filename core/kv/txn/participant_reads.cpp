@@ -2,19 +2,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/txn/participant.hpp"
 #include "core/kv/txn/transaction_resources.hpp"
+#include "core/kv/txn/value_room.hpp"
 
 namespace kahuna::kv {
 
-namespace {
-
-// Of the values in one vote, unless it has only one.
-constexpr std::size_t reserved_bytes_max = 1 << 20;
-
-}  // namespace
+// Readers that were granted the shared lock together would wait for each other.
+lock_demand participant::guess_lock(const txn::transaction_id& id, const std::string& resource, lock_demand asked, instant now) {
+  if (asked != lock_demand::shared || !upgraded_.has(resource, now) || locks_.holds_only(id, resource, txn::lock_mode::shared)) return asked;
+  known_transactions_.at(id).read_for_writing.insert(resource);
+  return lock_demand::exclusive;
+}
 
 std::optional<read_answer> participant::lock_for(const partition_request& request, const participant_request& asked,
                                                  const participant_read& read, instant now) {
@@ -35,12 +37,7 @@ std::optional<read_answer> participant::lock_for(const partition_request& reques
       const auto mode = read.lock == lock_demand::exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared;
       return acquire(request, asked.id, bucket, mode, now) ? std::optional(read_answer{}) : std::nullopt;
     }
-    // Readers that were granted the shared lock together would wait for each other.
-    if (is_interactive && read.lock == lock_demand::shared && upgraded_.has(resource, now) &&
-        !locks_.holds_only(asked.id, resource, txn::lock_mode::shared)) {
-      found.lock = lock_demand::exclusive;
-      known.read_for_writing.insert(resource);
-    }
+    if (is_interactive) found.lock = guess_lock(asked.id, resource, read.lock, now);
     const bool is_exclusive = found.lock == lock_demand::exclusive;
     found.holds_bucket = is_interactive && is_exclusive && is_for_upgrade(asked.id, bucket, now);
     if (found.holds_bucket && !acquire(request, asked.id, bucket, txn::lock_mode::exclusive, now)) return std::nullopt;
@@ -54,11 +51,47 @@ std::optional<read_answer> participant::lock_for(const partition_request& reques
   return std::nullopt;
 }
 
-result<proposal_number> participant::read_into(read_answer& found, const participant_read& read) {
+std::optional<read_answer> participant::try_lock_for(const participant_request& asked, const participant_read& read, instant now) {
+  const auto& id = asked.id;
+  if (read.space == durability::persistent && reader_past_expiry(read.key, id)) return std::nullopt;
+  read_answer found{.newest = {}, .lock = read.lock};
+  const auto resource = resource_of_key(read.space, read.key);
+  if (read.lock == lock_demand::none) return locks_.promised_writer(resource, id) ? std::nullopt : std::optional(found);
+  known_transactions_.try_emplace(id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now});
+  found.lock = guess_lock(id, resource, read.lock, now);
+  const bool is_exclusive = found.lock == lock_demand::exclusive;
+  const auto bucket = resource_of_bucket_of(read.space, read.key);
+  // The request that waits for this key takes the whole bucket.
+  if (is_exclusive && upgraded_.has(bucket, now) && !locks_.holds(id, bucket)) return std::nullopt;
+  if (is_exclusive && !bucket.empty() && !locks_.try_acquire(id, bucket, txn::lock_mode::intent)) return std::nullopt;
+  if (locks_.try_acquire(id, resource, is_exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared)) return found;
+  release_needless_intent(id, read);
+  return std::nullopt;
+}
+
+// A late copy may release a lock that the transaction has got again. That is harmless until it has promised or committed.
+void participant::give_back(const participant_request& asked, const std::vector<participant_read>& reads) {
+  const auto known = known_transactions_.find(asked.id);
+  if (known == known_transactions_.end() || known->second.term != asked.term || commits_under_way_.contains(asked.id)) return;
+  KAHUNA_SOMETIMES("transaction.locks_given_back");
+  if (KAHUNA_PLANTED("transaction.tried_locks_kept")) return;
+  for (const auto& read : reads) {
+    locks_.release(asked.id, resource_of_key(read.space, read.key));
+    release_needless_intent(asked.id, read);
+  }
+}
+
+void participant::release_needless_intent(const txn::transaction_id& id, const participant_read& read) {
+  const auto bucket = resource_of_bucket_of(read.space, read.key);
+  if (locks_.holds_only(id, bucket, txn::lock_mode::intent) && !locks_.holds_any(id, key_resources_in(bucket))) locks_.release(id, bucket);
+}
+
+result<proposal_number> participant::read_into(read_answer& found, const participant_read& read, std::uint32_t value_bytes_max) {
   if (read.is_bucket) return proposal_number{0};
-  auto current = host_.keys_of(read.space).written(read.key);
+  auto current = host_.keys_of(read.space).written(read.key, value_bytes_max);
   if (!current) return current.error();
   found.newest = std::move(current->newest);
+  found.omitted_bytes = current->omitted_bytes;
   found.judged_ms = unix_ms(host_.stamp());
   if (read.space == durability::persistent) host_.note_expiry(passed_expiry_ms(found.newest, found.judged_ms));
   return current->rests_on;
@@ -69,7 +102,7 @@ void participant::evaluate(const partition_request& request, const participant_r
   auto found = lock_for(request, asked, body, now);
   if (!found) return;
   if (body.is_bucket) return host_.reply_now(request.origin, participant_response(std::move(*found)));
-  const auto rests_on = read_into(*found, body);
+  const auto rests_on = read_into(*found, body, body.value_bytes_max);
   if (!rests_on) return host_.reply_now(request.origin, rests_on.error());
   host_.answer_when_certain(*rests_on, request.origin, std::move(*found), now);
 }
@@ -79,12 +112,18 @@ void participant::evaluate(const partition_request& request, const participant_r
                            instant now) {
   if (locks_.is_promised(asked.id))
     return host_.reply_now(request.origin, error{errc::unavailable, "the request was repeated"});
+  if (body.mode == reserve_mode::given_back) {
+    give_back(asked, body.reads);
+    return host_.reply_now(request.origin, participant_response(vote{}));
+  }
+  const bool is_tried = body.mode == reserve_mode::tried;
   std::vector<participant_read> of_level_7;
   for (const auto& wanted : body.keys) of_level_7.push_back({wanted.space, wanted.key, wanted.lock});
   const auto& reads = body.keys.empty() ? body.reads : of_level_7;
   vote verdict{.is_yes = true, .why = {}, .prepared = {}};
   for (const auto& read : reads) {
-    auto found = lock_for(request, asked, read, now);
+    auto found = is_tried ? try_lock_for(asked, read, now) : lock_for(request, asked, read, now);
+    if (!found && is_tried) break;
     // A coordinator of level 7 cannot give way, so its request is refused instead of waiting.
     if (!found && !body.keys.empty()) transaction_ended(asked.id);
     if (!found) return;
@@ -93,17 +132,17 @@ void participant::evaluate(const partition_request& request, const participant_r
 
   if (body.mode == reserve_mode::promised) verdict.prepared = host_.next_stamp();
   proposal_number rests_on = 0;
-  std::size_t bytes = 0;
+  value_room room(voted_bytes_max, reads.size());
   for (std::size_t i = 0; i < verdict.found.size(); ++i) {
     auto& found = verdict.found[i];
-    const auto proposal = read_into(found, reads[i]);
+    const auto proposal = read_into(found, reads[i], std::min(reads[i].value_bytes_max, room.left()));
     if (!proposal) return host_.reply_now(request.origin, proposal.error());
     rests_on = std::max(rests_on, *proposal);
-    bytes += found.newest ? found.newest->value.size() : 0;
-    if (i != 0 && bytes > reserved_bytes_max) verdict.found.resize(i);
+    const auto bytes = found.omitted_bytes + (found.newest ? found.newest->value.size() : 0);
+    if (bytes <= reads[i].value_bytes_max && !room.take(bytes)) verdict.found.resize(i);
   }
   if (body.mode == reserve_mode::promised) return promise_reserved(request, asked, reads, std::move(verdict));
-  if (body.mode == reserve_mode::confirmed) return host_.answer_when_certain(rests_on, request.origin, std::move(verdict), now);
+  if (body.mode != reserve_mode::unconfirmed) return host_.answer_when_certain(rests_on, request.origin, std::move(verdict), now);
   // Another leader could give the revision and the stamp of an uncommitted version to another value, which would then pass the
   // validation. No other leader of the anchor accepts the commit.
   if (rests_on != 0 && asked.partition != asked.anchor)

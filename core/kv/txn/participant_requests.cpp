@@ -58,7 +58,7 @@ result<std::optional<std::string>> participant::find_change(const observation& s
                                                             proposal_number& rests_on) {
   const auto now_ms = unix_ms(stamp);
   for (const auto& was : seen.keys) {
-    const auto current = host_.keys_of(was.space).written(was.key);
+    const auto current = host_.keys_of(was.space).written(was.key, value_bytes_validated(was));
     if (!current) return current.error();
     if (was.required_token != timestamp{}) {
       rests_on = std::max(rests_on, current->rests_on);

@@ -248,6 +248,8 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
 void transaction_manager_core::on_failure(transaction& t, std::uint64_t token, const call& asked, const error& why) {
   // It promises again only if it has given way to an older transaction. Otherwise it may wait for long, and would block readers.
   const bool has_given_way = why.code == errc::aborted;
+  // Without promises it would put even more load on the partition.
+  if (why.code == errc::overloaded && repeat_later(token, asked, why)) return;
   if (asked.what == purpose::read && t.is_reserving && (has_given_way || t.is_promising))
     return restart(t, has_given_way && t.is_promising && t.must_not_wait);
   if (repeat_later(token, asked, why)) return;

@@ -129,6 +129,9 @@ class transaction_manager_core {
     std::vector<std::deque<participant_read>> lines;
     std::size_t missing = 0;  // in all lines, with those that are being asked for
     key_name last_wanted;     // the last of them all, in their order
+    wanted_keys wanted;       // by the step, unless it is a whole transaction
+    std::size_t returned_bytes = 0;         // that the values so far add to its answer
+    std::map<key_name, read_answer> tried;  // the locks that it has got without waiting, until all partitions have answered
     std::optional<commit_refusal> refusal;  // what the step's commit is to be answered, if what was read proves to be so
     std::set<std::uint64_t> calls;          // under way for it, by token; of those that end with it
 
@@ -159,6 +162,7 @@ class transaction_manager_core {
     bool is_joint = false;  // its commit was asked of all partitions at once
 
     bool may_batch = false;     // all nodes take several reads in one request
+    bool may_try = false;       // the step locks ahead, and all nodes take tried locks
     bool is_reserving = false;  // the step asks all partitions at once, and may release its keys and ask again
     bool is_promising = false;  // they promise as they answer
     // Each attempt to reserve has an id of its own at the partitions, so that no late message affects the next one.
@@ -263,12 +267,16 @@ class transaction_manager_core {
   bool line_up(transaction& t);
   // Whether so many more keys and buckets may be touched; where not, the step was answered.
   bool has_room(transaction& t, std::size_t more, std::size_t more_named_bytes);
-  void ask_next(transaction& t, std::size_t line);
+  void ask_next(transaction& t, std::size_t line, std::size_t reads_max = SIZE_MAX);
   wait_order order_of(const transaction& t, const key_name& name) const;
   void drop_reads(transaction& t);
   static void note_locked(transaction& t, const key_name& name);
   bool keep_key(transaction& t, partition_id partition, const participant_read& read, read_answer found);
+  bool count_returned(transaction& t, const key_name& name, const shared_bytes& value);
   void took_reads(transaction& t, const call& asked, std::vector<read_answer> found);
+  // Asks each partition for its part of these reads, all at once.
+  void ask_each(transaction& t, const std::deque<participant_read>& reads, reserve_mode mode);
+  void took_tried(transaction& t, const participant_reserve& asked, std::vector<read_answer> found);
   // Releases all keys of a reservation, and asks for them again.
   void restart(transaction& t, bool is_promising);
   // Returns the open transaction that partitions know by this id, or nullptr.

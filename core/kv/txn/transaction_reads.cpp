@@ -1,13 +1,16 @@
 // Gets the keys of a transaction's step from their partitions, with their locks (docs/internals/transactions.md).
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <tuple>
 #include <utility>
 
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
+#include "core/kv/txn/value_room.hpp"
 
 namespace kahuna::kv {
 
@@ -77,27 +80,34 @@ transaction_manager_core::transaction* transaction_manager_core::find_holder(con
 // line instead, in the order of names. False: there are too many keys, and the step was answered.
 bool transaction_manager_core::line_up(transaction& t) {
   const bool is_locking = t.header.locking == locking_mode::pessimistic || t.is_promising;
-  const auto wanted = t.whole ? t.whole->wanted() : wanted_by(t.step);
+  if (!t.whole) t.wanted = wanted_by(t.step);
+  const auto& wanted = t.whole ? t.whole->wanted() : t.wanted;
+  // Locking ahead takes only values that fit into one vote together.
+  const auto ahead_bytes_max = value_room(voted_bytes_max, wanted.size()).share();
   const bool is_ahead =
       is_locking && !t.is_reserving && (std::holds_alternative<lock_step>(t.step) || (t.whole && wanted.size() <= locks_max));
   std::vector<participant_read> reads;
   std::size_t more = 0;
   std::size_t more_named_bytes = 0;
-  for (const auto& [name, lock] : wanted) {
-    const auto demand = is_locking ? lock : lock_demand::none;
-    const auto known = t.keys.find(name);
-    if (known != t.keys.end() && known->second.lock >= demand) continue;
-    if (known == t.keys.end()) {
+  for (const auto& [name, needs] : wanted) {
+    participant_read read{name.first, name.second, is_locking ? needs.lock : lock_demand::none};
+    if (needs.use < value_use::needed) read.value_bytes_max = needs.use == value_use::ahead ? ahead_bytes_max : 0;
+    if (const auto known = t.keys.find(name); known == t.keys.end()) {
       ++more;
       more_named_bytes += name.second.size();
+    } else {
+      if (known->second.lock >= read.lock) read.lock = lock_demand::none;
+      if (needs.use < value_use::needed || !known->second.lacks_current_value()) read.value_bytes_max = 0;
+      if (read.lock == lock_demand::none && read.value_bytes_max == 0) continue;
     }
-    reads.push_back({name.first, name.second, demand});
+    reads.push_back(std::move(read));
   }
   if (!has_room(t, more, more_named_bytes)) return false;
   if (t.whole && is_locking && !KAHUNA_PLANTED("transaction.buckets_not_locked_ahead")) add_buckets(*t.whole, reads);
   if (!reads.empty()) t.last_wanted = {reads.back().space, reads.back().key};
 
   t.missing = reads.size();
+  t.returned_bytes = 0;
   t.lines.clear();
   std::map<partition_id, std::size_t> line_of;
   for (auto& read : reads) {
@@ -123,7 +133,7 @@ bool transaction_manager_core::has_room(transaction& t, std::size_t more, std::s
   return false;
 }
 
-void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
+void transaction_manager_core::ask_next(transaction& t, std::size_t line, std::size_t reads_max) {
   auto& waiting = t.lines[line];
   if (waiting.empty()) return;
   const auto partition = routing::partition_of_key(options_.slices, waiting.front().key);
@@ -132,9 +142,11 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
   do {
     const auto& read = reads.emplace_back(std::move(waiting.front()));
     waiting.pop_front();
-    order = std::min(order, order_of(t, {read.space, read.key}));
+    const bool is_only_for_value = read.lock == lock_demand::none && t.keys.contains({read.space, read.key});
+    if (!is_only_for_value) order = std::min(order, order_of(t, {read.space, read.key}));
     if (read.lock != lock_demand::none) t.touched.insert(partition);
-  } while (t.may_batch && !waiting.empty() && routing::partition_of_key(options_.slices, waiting.front().key) == partition);
+  } while (t.may_batch && !waiting.empty() && reads.size() < reads_max &&
+           routing::partition_of_key(options_.slices, waiting.front().key) == partition);
   for (auto& read : reads) read.order = order;
   t.order = t.lines.size() == 1 ? order : std::min(t.order, order);
 
@@ -168,6 +180,7 @@ void transaction_manager_core::drop_reads(transaction& t) {
     calls_.erase(found);
     return true;
   });
+  for (const auto& [name, found] : std::exchange(t.tried, {})) note_locked(t, name);
   t.lines.clear();
   t.missing = 0;
 }
@@ -189,22 +202,40 @@ bool transaction_manager_core::keep_key(transaction& t, partition_id partition, 
     abort(t, "key " + read.key + " was changed by another");
     return false;
   }
-  if (found.newest && t.whole && !t.whole->needs_value(name)) found.newest->value = {};
-  if (is_new && !keep_read(t, sizeof(working_key) + read.key.size() + (found.newest ? found.newest->value.size() : 0)))
-    return false;
+  // An older participant omits no value.
+  bounded_version got{std::move(found.newest), found.omitted_bytes};
+  got.omit_above(read.value_bytes_max);
+  const bool is_live = is_new ? got.newest && got.newest->is_live(found.judged_ms) : known->second.was_live;
+  if (is_live && got.newest && !count_returned(t, name, got.newest->value)) return false;
+  const bool takes_version = is_new || (known->second.is_value_omitted && got.omitted_bytes == 0);
+  if (takes_version && !keep_read(t, (is_new ? sizeof(working_key) + read.key.size() : 0) + got.held_bytes())) return false;
   auto& entry = is_new ? t.keys[name] : known->second;
   if (is_new) {
     t.named_bytes += read.key.size();
     entry.partition = partition;
-    entry.was_live = found.newest && found.newest->is_live(found.judged_ms);
-    entry.base = std::move(found.newest);
+    entry.was_live = is_live;
+  }
+  if (takes_version) {
+    entry.base = std::move(got.newest);
+    entry.is_value_omitted = got.omitted_bytes != 0;
   }
   entry.lock = std::max({entry.lock, read.lock, found.lock});
   return true;
 }
 
+// A step whose answer is going to be too large reads no further. False: it was answered.
+bool transaction_manager_core::count_returned(transaction& t, const key_name& name, const shared_bytes& value) {
+  if (value.empty() || (t.whole ? t.whole->wanted() : t.wanted).at(name).use != value_use::returned) return true;
+  t.returned_bytes += t.whole ? t.whole->answered_bytes_of(value) : value.size();
+  if (t.returned_bytes <= options_.answered_bytes_max) return true;
+  reject(t, t.whole ? t.whole->answer_too_large() : step_reads_too_much(options_.answered_bytes_max));
+  return false;
+}
+
 // `found` may answer only the first reads.
 void transaction_manager_core::took_reads(transaction& t, const call& asked, std::vector<read_answer> found) {
+  const auto* several = std::get_if<participant_reserve>(&std::get<participant_request>(asked.op).body);
+  if (several != nullptr && several->mode > reserve_mode::confirmed) return took_tried(t, *several, std::move(found));
   const auto reads = reads_in(asked.op);
   if (found.empty() || found.size() > reads.size())
     return answer(t, error{errc::internal, "a participant answered with another operation's answer"});
@@ -228,7 +259,62 @@ void transaction_manager_core::took_reads(transaction& t, const call& asked, std
   const auto rest = reads.subspan(found.size());
   auto& line = t.lines[asked.line];
   line.insert(line.begin(), rest.begin(), rest.end());
-  ask_next(t, asked.line);
+  const auto is_elsewhere = [&](const participant_read& read) {
+    return routing::partition_of_key(options_.slices, read.key) != routing::partition_of_key(options_.slices, line.front().key);
+  };
+  if (t.may_try && std::ranges::any_of(line, is_elsewhere)) return ask_each(t, line, reserve_mode::tried);
+  // After a full vote, a request for all the rest would mostly be in vain, and the work would grow with the square of the keys.
+  const bool is_line_cut = !rest.empty() || (!line.empty() && routing::partition_of_key(options_.slices, line.front().key) == asked.partition);
+  ask_next(t, asked.line, is_line_cut ? 2 * found.size() : SIZE_MAX);
+}
+
+// --- tried locks --------------------------------------------------------------------------------------------------
+//
+// A step that locks ahead waits only for the first of its keys that it lacks. Then it tries all others at once. It keeps those
+// before the first one that is not free, and gives the later ones back before it waits again. So it never waits out of order.
+
+void transaction_manager_core::ask_each(transaction& t, const std::deque<participant_read>& reads, reserve_mode mode) {
+  std::map<partition_id, participant_reserve> parts;
+  for (const auto& read : reads) parts[routing::partition_of_key(options_.slices, read.key)].reads.push_back(read);
+  for (auto& [partition, part] : parts) {
+    part.mode = mode;
+    part.may_restart = false;
+    t.touched.insert(partition);
+    call c(purpose::read, t.header.id, partition, t.deadline);
+    c.op = about(t, partition, std::move(part));
+    send(std::move(c));
+  }
+}
+
+void transaction_manager_core::took_tried(transaction& t, const participant_reserve& asked, std::vector<read_answer> found) {
+  for (std::size_t i = 0; i < std::min(found.size(), asked.reads.size()); ++i)
+    t.tried[{asked.reads[i].space, asked.reads[i].key}] = std::move(found[i]);
+  if (std::ranges::any_of(t.calls, [&](std::uint64_t token) { return calls_.at(token).what == purpose::read; })) return;
+
+  // Those that have wanted these locks have them now. Any other waiter is reported again.
+  if (asked.mode == reserve_mode::given_back) {
+    t.wounded_at.reset();
+    t.is_wanted = t.must_not_wait = false;
+  }
+  auto& line = t.lines.front();
+  while (!line.empty()) {
+    auto got = t.tried.extract({line.front().space, line.front().key});
+    if (got.empty()) break;
+    const auto read = std::move(line.front());
+    line.pop_front();
+    if (read.lock != lock_demand::none) note_locked(t, got.key());
+    if (!keep_key(t, routing::partition_of_key(options_.slices, read.key), read, std::move(got.mapped()))) return;
+    --t.missing;
+  }
+  if (t.missing == 0) return run(t);
+  // A key that an earlier step has locked stays locked.
+  std::deque<participant_read> later;
+  std::ranges::copy_if(line, std::back_inserter(later), [&](const participant_read& read) {
+    const auto known = t.keys.find({read.space, read.key});
+    return t.tried.contains({read.space, read.key}) && (known == t.keys.end() || known->second.lock == lock_demand::none);
+  });
+  t.tried.clear();
+  later.empty() ? ask_next(t, 0) : ask_each(t, later, reserve_mode::given_back);
 }
 
 }  // namespace kahuna::kv

@@ -9,6 +9,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/txn/kept_answer.hpp"
 #include "core/redis/evaluation.hpp"
+#include "core/redis/storage.hpp"
 #include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
@@ -76,6 +77,8 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
       if (KAHUNA_PLANTED("redis.cut_pipeline_not_kept")) may_write_ = run.may_write();
     }
     wanted_ = wanted_by(taken);
+    const auto use = redis::returns_all_values(run) ? value_use::returned : value_use::needed;
+    redis::for_each_needed_value(run, [&](const key_name& name) { wanted_.at(name).use = use; });
     redis_ = std::make_unique<redis::evaluation>(std::move(run), limits_.bounds, kept_answer_bytes_max);
     return;
   }
@@ -89,24 +92,33 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
     may_write_ = may_write_ || named.is_written;
     const bool is_key = named.kind == script_name_kind::key;
     if (named.kind == script_name_kind::lock) {
-      wanted_[{named.space, lock_key(named.name)}] = demand_of(require_request{});
+      wanted_[{named.space, lock_key(named.name)}] = {demand_of(require_request{}), value_use::needed};
       continue;
     }
     reads_beyond_keys_ = reads_beyond_keys_ || !is_key || !named.is_current;
-    if (named.is_current)
-      (is_key ? wanted_ : wanted_buckets_)[{named.space, std::move(named.name)}] =
-          named.is_written ? lock_demand::exclusive : lock_demand::shared;
+    if (!named.is_current) continue;
+    const auto lock = named.is_written ? lock_demand::exclusive : lock_demand::shared;
+    if (is_key)
+      wanted_[{named.space, std::move(named.name)}] = {lock, named.needs_value ? value_use::needed : value_use::none};
+    else
+      wanted_buckets_[{named.space, std::move(named.name)}] = lock;
   }
   if (wanted_buckets_.empty()) return;
-  for (const auto& [name, lock] : wanted_) {
+  for (const auto& [name, wanted] : wanted_) {
     const auto bucket = wanted_buckets_.find({name.first, std::string(routing::bucket_of(name.second))});
-    if (bucket != wanted_buckets_.end()) bucket->second = std::max(bucket->second, lock);
+    if (bucket != wanted_buckets_.end()) bucket->second = std::max(bucket->second, wanted.lock);
   }
 }
 
 whole_transaction::~whole_transaction() = default;
 
-bool whole_transaction::needs_value(const key_name& key) { return redis_ == nullptr || redis_->needs_value(key); }
+std::size_t whole_transaction::answered_bytes_of(const shared_bytes& value) const {
+  return redis_ != nullptr && redis::is_hash(value) ? 0 : value.size();
+}
+
+error whole_transaction::answer_too_large() const {
+  return redis_ != nullptr ? redis::too_large("return", limits_.answered_bytes_max) : step_reads_too_much(limits_.answered_bytes_max);
+}
 
 std::size_t whole_transaction::kept_bytes() const {
   if (redis_ != nullptr) return redis_->kept_bytes();
@@ -173,7 +185,7 @@ operation_response whole_transaction::run_operations(working_set& keys, timestam
         all.answers[i]);
   operation_response response = std::move(all);
   if (payload_bytes(response) <= limits_.answered_bytes_max) return response;
-  return step_reads_too_much(limits_.answered_bytes_max);
+  return answer_too_large();
 }
 
 // --- a script -----------------------------------------------------------------------------------------------------
@@ -182,7 +194,8 @@ template <class Request>
 script::answer whole_transaction::evaluate_for_script(working_set& keys, const Request& request, timestamp& stamp) const {
   // The caller's rights were checked for these names alone.
   const auto named = wanted_.find({request.space, request.key});
-  if (named == wanted_.end() || named->second < demand_of(request))
+  if (named == wanted_.end() || named->second.lock < demand_of(request) ||
+      (named->second.use == value_use::none && value_bytes_wanted(request) != 0))
     return error{errc::internal, "key " + request.key + " was not found in the script beforehand"};
   if constexpr (std::is_base_of_v<set_request, Request>)
     if (auto wrong = validate(static_cast<const set_request&>(request), limits_.bounds)) return std::move(*wrong);

@@ -40,10 +40,11 @@ class whole_transaction {
   whole_transaction(const transaction_step& step, whole_limits limits, std::int64_t clock_lag_ms);
   ~whole_transaction();
 
-  // The keys that the working set must have, each with the lock that it needs.
-  const std::map<key_name, lock_demand>& wanted() const { return wanted_; }
-  // False: the working set may have this key without its value.
-  bool needs_value(const key_name& key);
+  // The keys that the working set must have, and what it needs of each.
+  const wanted_keys& wanted() const { return wanted_; }
+  // Returns how much a returned value adds to the answer at least, and the error if that is too large.
+  std::size_t answered_bytes_of(const shared_bytes& value) const;
+  error answer_too_large() const;
   // The buckets whose present keys it may read. The lock is exclusive if it may also write one of those keys.
   const std::map<key_name, lock_demand>& wanted_buckets() const { return wanted_buckets_; }
   // Whether it has a write among its statements. Its answer is kept then, whether or not that write is reached or done.
@@ -77,7 +78,7 @@ class whole_transaction {
   std::optional<script::machine> machine_;
   std::unique_ptr<redis::evaluation> redis_;
   timestamp redis_began_{};  // the start of the millisecond at which its keys were judged
-  std::map<key_name, lock_demand> wanted_;
+  wanted_keys wanted_;
   std::map<key_name, lock_demand> wanted_buckets_;
   bool may_write_ = false;
   bool reads_beyond_keys_ = false;

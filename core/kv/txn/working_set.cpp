@@ -1,6 +1,7 @@
 #include "core/kv/txn/working_set.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "core/kv/mvcc/lock_record.hpp"
 
@@ -69,12 +70,21 @@ std::vector<intended_write> working_set::written_at(partition_id partition) cons
   return writes;
 }
 
-std::map<key_name, lock_demand> wanted_by(const transaction_step& step) {
-  std::map<key_name, lock_demand> wanted;
-  for_each_keyed(step, [&](const auto& request) {
+wanted_keys wanted_by(const transaction_step& step) {
+  wanted_keys wanted;
+  std::set<const wanted_key*> written;
+  for_each_keyed(step, [&]<class Request>(const Request& request) {
     if (is_of_history(request)) return;
     auto& known = wanted[{request.space, request.key}];
-    known = std::max(known, demand_of(request));
+    known.lock = std::max(known.lock, demand_of(request));
+    auto use = value_bytes_wanted(request) != 0 ? value_use::needed : value_use::none;
+    if constexpr (std::is_same_v<Request, redis_key>) use = value_use::none;
+    if constexpr (std::is_same_v<Request, wanted_lock>) use = is_commit(step) ? value_use::none : value_use::ahead;
+    // The answer to a lone get has no limit.
+    if constexpr (std::is_same_v<Request, get_request>)
+      if (!written.contains(&known) && !std::holds_alternative<get_request>(step)) use = value_use::returned;
+    if constexpr (requires { requires Request::row.is_write; }) written.insert(&known);
+    known.use = std::max(known.use, use);
   });
   return wanted;
 }

@@ -16,10 +16,25 @@ namespace kahuna::kv {
 
 using key_name = std::pair<durability, std::string>;
 
+// What a step does with the value that a key had before it, from the least to the most.
+enum class value_use : std::uint8_t {
+  none,
+  ahead,     // a later step will probably need it
+  needed,    // it may be compared, changed or returned
+  returned,  // it is certainly a part of an answer whose size is limited
+};
+
+struct wanted_key {
+  lock_demand lock = lock_demand::none;
+  value_use use = value_use::none;
+};
+using wanted_keys = std::map<key_name, wanted_key>;
+
 struct working_key {
   partition_id partition{};
   std::optional<version> base{};
   bool was_live = false;
+  bool is_value_omitted = false;  // from `base`, since no step has needed it
   lock_demand lock = lock_demand::none;
   std::optional<version> own{};       // of this transaction; a tombstone where it deletes
   std::optional<version> last_set{};  // what it set last, for which it takes one revision however often it sets
@@ -28,6 +43,7 @@ struct working_key {
 
   // What the transaction sees now. A key that had expired when it was read stays absent.
   std::optional<version> current() const;
+  bool lacks_current_value() const { return is_value_omitted && was_live && !own; }
 };
 
 struct working_set {
@@ -51,8 +67,8 @@ struct working_set {
                              std::size_t written_bytes_max);
 };
 
-// What the step reads and writes, each key once, with the strongest lock. Not for a script.
-std::map<key_name, lock_demand> wanted_by(const transaction_step& step);
+// What the step reads and writes, each key once, with the strongest lock. Not for a script, nor for the uses of Redis's values.
+wanted_keys wanted_by(const transaction_step& step);
 
 // Whether the answer to a write prevents the commit that came with it. To delete an absent key is as good as done, unless a
 // condition demands that it exists. `deletion`: the write, if it is one.

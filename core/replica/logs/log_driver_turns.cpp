@@ -172,7 +172,8 @@ std::optional<std::string> log_driver::commit(kv::joint_commit& wanted, timestam
   };
   for (const auto& part : wanted.parts) {
     const auto found = carried_.find(partition_of(part));
-    if (found == carried_.end() || !found->second.core->is_serving()) return "its partitions have logs of their own";
+    // A paused partition is no reason for later transactions to commit in two phases.
+    if (found == carried_.end() || !found->second.core->is_in_charge()) return "its partitions have logs of their own";
     stamp = std::max(stamp, found->second.core->last_stamp());
   }
   ++stamp;

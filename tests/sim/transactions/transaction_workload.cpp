@@ -376,6 +376,8 @@ void transaction_workload::next_step(client& c) {
   if (c.number == 0 && dice_.chance(1, 4)) {
     kv::lock_step ahead;
     for (const auto& key : c.keys) ahead.locks.push_back({.key = key, .lock = dice_.chance(1, 2) ? kv::lock_demand::shared : kv::lock_demand::exclusive});
+    // A retry also locks keys that it does not use again.
+    for (auto count = dice_.below(6); count > 0; --count) ahead.locks.push_back({.key = random_key()});
     return ask_step(c, std::move(ahead));
   }
   if (!c.keys.empty()) {

@@ -12,6 +12,7 @@
 #include "core/api/script_names.hpp"
 #include "core/base/check.hpp"
 #include "core/base/errc.hpp"
+#include "core/kv/mvcc/operations/operations.hpp"
 #include "core/script/machine.hpp"
 #include "tests/support/scripts/script_store.hpp"
 
@@ -60,13 +61,15 @@ class map_driver {
       return named.kind == used.kind && named.space == used.space && named.name == used.name;
     });
     KAHUNA_CHECK(found != names_.names.end(), used.name);
-    KAHUNA_CHECK(found->is_read >= used.is_read && found->is_written >= used.is_written && found->is_current >= used.is_current,
+    KAHUNA_CHECK(found->is_read >= used.is_read && found->is_written >= used.is_written && found->is_current >= used.is_current &&
+                     found->needs_value >= used.needs_value,
                  used.name);
   }
 
   template <class Request>
   stored_key* present(const Request& request, bool is_read, bool is_written, bool is_current = true) {
-    check_named({kv::script_name_kind::key, request.space, request.key, is_read, is_written, is_current});
+    check_named({kv::script_name_kind::key, request.space, request.key, is_read, is_written, is_current,
+                 is_current && kv::value_bytes_wanted(request) != 0});
     const auto found = seen_.find({request.space, request.key});
     return is_current && found != seen_.end() && found->second.value ? &found->second : nullptr;
   }

@@ -387,7 +387,9 @@ class script_writer {
         names, [&](const auto& one) { return one.kind == kind && one.space == s.space && one.name == s.key; });
     if (named == names.end()) named = names.insert(names.end(), {kind, s.space, s.key});
     const bool is_read = is_bucket || s.word == "GET" || s.word == "EXISTS";
-    named->is_read |= is_read || std::ranges::any_of(s.parts, [](const auto& option) { return option.word == "CMP"; });
+    const bool compares = std::ranges::any_of(s.parts, [](const auto& option) { return option.word == "CMP"; });
+    named->is_read |= is_read || compares;
+    named->needs_value |= compares || is_bucket || s.word == "GET" || s.word == "EXTEND";
     named->is_written |= !is_read;
     named->is_current |= !is_read || !s.is_of_history();
   }

@@ -23,10 +23,10 @@ struct redis_driver {
   kv::operation_response run(const kv::redis_step& step) {
     kv::whole_transaction whole(step, {bounds}, 0);
     kv::working_set keys;
-    for (const auto& [name, lock] : whole.wanted()) {
+    for (const auto& [name, wanted] : whole.wanted()) {
       auto& entry = keys.keys[name];
       if (const auto found = store.find(name.second); found != store.end()) entry.base = found->second;
-      if (entry.base && !whole.needs_value(name)) entry.base->value = {};
+      if (entry.base && wanted.use == kv::value_use::none) entry.base->value = {};
       entry.was_live = entry.base && entry.base->is_live(unix_ms(now));
     }
     for (slices = 0, peak_bytes = 0; !whole.has_ended(); ++slices) {

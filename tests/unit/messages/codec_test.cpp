@@ -532,6 +532,17 @@ CAF_TEST(queued reservations and the age of promises are written from format lev
   check_round_trip(report);
 }
 
+CAF_TEST(reads without values and tried locks are written from format level 9 on) {
+  const kv::participant_reserve reserve{.reads = {{.key = "k", .value_bytes_max = 5}}, .mode = kv::reserve_mode::tried};
+  CAF_CHECK_EQUAL(hex(encode(reserve, 9)), "01" "00" "01" "0200016b00000005" "03" "01");
+  CAF_CHECK_EQUAL(hex(encode(reserve.reads[0], 8)), "0100016b000000");
+  CAF_CHECK_EQUAL(kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, reserve}), 9);
+  check_round_trip(reserve);
+  const kv::read_answer found{std::nullopt, 9, kv::lock_demand::exclusive, true, 7};
+  CAF_CHECK_EQUAL(hex(encode(found, 9)), "020009020107");
+  check_round_trip(found);
+}
+
 CAF_TEST(held keys and last revisions are written from format level 9 on) {
   const kv::exists_request exists{.key = "k", .as_of = timestamp{7}, .with_last_revision = true, .held = key_range{"a", "b"}};
   CAF_CHECK_EQUAL(hex(encode(exists, 8)), "00" "016b" "00" "07");

@@ -84,12 +84,14 @@ class changes_builder {
 
   // The error may be a miss of a read_attempt. So as many rows again are tried, to have their versions fetched together.
   bool look_ahead(const change_row& row) {
+    if (!ahead_) ahead_.emplace(page_.changes.size() + 1);
     if (is_wanted(row)) {
-      ++looked_ahead_;
-      static_cast<void>(judge(row));
-      if (request_.with_previous) static_cast<void>(store_.latest_by(row.key, row.stamp - 1));
+      if (!ahead_->takes_next()) return false;
+      if (const auto change = judge(row); change && *change) ahead_->count((*change)->value.size());
+      if (request_.with_previous)
+        if (const auto before = store_.latest_by(row.key, row.stamp - 1); before && *before) ahead_->count((*before)->value.size());
     }
-    return ++examined_ < limits_.rows_examined_max && looked_ahead_ <= page_.changes.size();
+    return ++examined_ < limits_.rows_examined_max;
   }
 
   bool is_full() const {
@@ -177,7 +179,7 @@ class changes_builder {
     change.previous->value = std::move(before->value);
   }
 
-  std::size_t looked_ahead_ = 0;
+  std::optional<look_ahead_bound> ahead_;
   const changes_request& request_;
   const partition_store& store_;
   changes_limits limits_;

@@ -6,11 +6,21 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 
 #include "core/kv/mvcc/operations/decision.hpp"
 #include "core/kv/mvcc/version_reader.hpp"
 
 namespace kahuna::kv {
+
+// Returns the bound for reading the request's key: 0 if its evaluation does not look at the old value.
+template <class Request>
+std::uint32_t value_bytes_wanted([[maybe_unused]] const Request& request) {
+  if constexpr (std::is_base_of_v<set_request, Request> || std::is_same_v<Request, delete_request>)
+    return request.if_value ? any_value_bytes : 0;
+  else
+    return std::is_same_v<Request, exists_request> ? 0 : any_value_bytes;
+}
 
 // --- reads, at a Unix time ----------------------------------------------------------------------------------------
 

@@ -82,6 +82,8 @@ kv::transaction_step append_client::draw_step() {
   if (number_ == 1 && w.dice.chance(1, 4)) {
     kv::lock_step ahead;
     for (const auto& key : keys_) ahead.locks.push_back({.key = key, .lock = w.dice.chance(1, 2) ? kv::lock_demand::shared : kv::lock_demand::exclusive});
+    // A retry also locks keys that it does not use again. These come before the others, and are in all partitions.
+    for (auto count = w.dice.below(6); count > 0; --count) ahead.locks.push_back({.key = "s" + std::to_string(w.dice.below(8))});
     return ahead;
   }
   if (!keys_.empty()) {

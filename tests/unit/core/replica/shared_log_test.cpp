@@ -50,6 +50,7 @@ struct node {
       settings.take_permit = [] { return std::make_shared<bool>(); };
       settings.piece_bytes_max = [](std::uint64_t) { return std::size_t{50}; };
       settings.timeout_with_transactions = timeout_with_transactions;
+      settings.applied_bytes_max = 500'000;
       logs[p] = std::make_unique<replica::log_driver>(std::move(settings));
     }
     for (const auto p : {p0, p1}) {
@@ -448,6 +449,23 @@ CAF_TEST(a turn leaves a burst of transactions to the next ones) {
   CAF_REQUIRE_EQUAL(leader.replies.size(), 2'000u);
   const auto& last = std::get<kv::run_and_commit_response>(leader.replies.back().response);
   CAF_CHECK_EQUAL(std::get<kv::add_response>(last.answers.front()).number, 2'000);
+}
+
+CAF_TEST(a paused partition delays transactions and does not make them take locks) {
+  join();
+  std::vector<std::pair<partition_id, std::string>> many;
+  for (int i = 0; i < 6'000; ++i) many.emplace_back(p0, std::string(30, 'k') + std::to_string(i));
+  CAF_REQUIRE_EQUAL(set(p0, many), 1u);
+  const auto stamp = timestamp_at(1'700'000'000'000);
+  const auto refused = leader.logs[p0]->finish_turn({transaction(1, "v")}, stamp, now);
+  // A reason would make the coordinator commit in two phases for a second.
+  const auto& status = std::get<kv::participant_response>(refused.managers.at(0).second.replies.at(0).response);
+  CAF_CHECK_EQUAL(std::get<kv::transaction_status>(status).why, "");
+  auto outputs = add_in_one_request(p0, 1, {p0, p1});
+  CAF_REQUIRE(!leader.logs[p0]->find(p0)->is_serving());
+  CAF_CHECK(outputs.managers.empty() && outputs.raft.proposals.empty());
+  while (leader.logs[p0]->next_turn()) commit(p0, leader.logs[p0]->finish_turn({}, stamp, now));
+  CAF_CHECK(std::holds_alternative<kv::run_and_commit_response>(leader.replies.back().response));
 }
 
 CAF_TEST(a transaction in one request goes to the manager if its keys are in several logs) {

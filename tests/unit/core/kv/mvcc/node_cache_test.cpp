@@ -32,10 +32,10 @@ CAF_TEST(one partition may fill the cache that others have filled before) {
   std::vector<cache_owner> owners;
   for (std::uint32_t partition = 0; partition < 16; ++partition) {
     owners.push_back(cache.open(partition_id{partition}));
-    for (int i = 0; i < 200; ++i) cache.put(owners.back(), std::to_string(i), std::nullopt);
+    for (int i = 0; i < 200; ++i) cache.put(owners.back(), std::to_string(i), {});
   }
-  for (int i = 0; i < 1'000; ++i) cache.put(owners[3], "bucket/" + std::to_string(i), std::nullopt);
-  for (int i = 0; i < 1'000; ++i) CAF_REQUIRE(cache.contains(owners[3], "bucket/" + std::to_string(i)));
+  for (int i = 0; i < 1'000; ++i) cache.put(owners[3], "bucket/" + std::to_string(i), {});
+  for (int i = 0; i < 1'000; ++i) CAF_REQUIRE(cache.find(owners[3], "bucket/" + std::to_string(i), false));
   std::size_t bytes = 0;
   for (const auto owner : owners) bytes += cache.bytes_of(owner);
   CAF_CHECK_GREATER(cache.bytes_of(owners[3]), 240'000u);
@@ -46,12 +46,10 @@ CAF_TEST(one partition may fill the cache that others have filled before) {
 CAF_TEST(each replica sees only its own versions) {
   node_cache cache(10'000);
   const auto first = cache.open(partition_id{1}), other = cache.open(partition_id{2});
-  cache.put(first, "k", version{1, false, {}, {}, 0, "v"});
-  cache.put(other, "k", version{2, false, {}, {}, 0, "v"});
-  CAF_CHECK(!cache.contains(cache.open(partition_id{1}), "k"));
+  cache.put(first, "k", {version{1, false, {}, {}, 0, "v"}});
+  cache.put(other, "k", {version{2, false, {}, {}, 0, "v"}});
+  CAF_CHECK(!cache.find(cache.open(partition_id{1}), "k", false));
   cache.drop(other, "k");
-  std::optional<version> found;
-  CAF_CHECK(!cache.find(other, "k", true, found));
-  CAF_REQUIRE(cache.find(first, "k", true, found));
-  CAF_CHECK_EQUAL(found.value().revision, 1);
+  CAF_CHECK(!cache.find(other, "k", true));
+  CAF_CHECK_EQUAL(cache.find(first, "k", true).value().newest.value().revision, 1);
 }

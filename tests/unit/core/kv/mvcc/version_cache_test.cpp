@@ -9,7 +9,7 @@ using namespace kahuna::kv;
 
 namespace {
 
-version of(std::int64_t revision, std::size_t bytes) { return {revision, false, {}, {}, 0, std::string(bytes, 'v')}; }
+bounded_version of(std::int64_t revision, std::size_t bytes) { return {version{revision, false, {}, {}, 0, std::string(bytes, 'v')}}; }
 
 }  // namespace
 
@@ -18,10 +18,10 @@ CAF_TEST(it gives what was put and knows absence) {
   CAF_CHECK(cache.find("k") == nullptr);
   cache.put("k", of(3, 10));
   CAF_REQUIRE(cache.find("k") != nullptr);
-  CAF_CHECK_EQUAL((*cache.find("k"))->revision, 3);
-  cache.put("k", std::nullopt);
+  CAF_CHECK_EQUAL(cache.find("k")->newest->revision, 3);
+  cache.put("k", {});
   CAF_REQUIRE(cache.find("k") != nullptr);
-  CAF_CHECK(!cache.find("k")->has_value());
+  CAF_CHECK(!cache.find("k")->newest);
   cache.drop("k");
   CAF_CHECK(cache.find("k") == nullptr);
   CAF_CHECK_EQUAL(cache.bytes(), 0u);

@@ -29,6 +29,31 @@ struct fixture : partition_fixture {
     disk->cool(1);
     static_cast<void>(disk->flush());
   }
+  // Writes so many values of 300 KB, and starts again with none of them in memory.
+  void restart_with_large_values(int count, partition_options with = {}) {
+    // The index begins at a sweep.
+    step(sweep{timestamp_at(wall), {}});
+    for (int i = 0; i < count; ++i) {
+      ask(set("b/" + std::to_string(1'000 + i), std::string(300'000, 'v')), 1, 0, next_sequence);
+      commit();
+    }
+    restart_cold(std::move(with));
+  }
+  std::uint64_t ask_in_transaction(participant_body body) {
+    return ask(participant_request{partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
+  }
+  std::uint64_t read_keys(int count, std::uint32_t value_bytes_max) {
+    participant_reserve all{.mode = reserve_mode::confirmed};
+    for (int i = 0; i < count; ++i) all.reads.push_back({.key = "b/" + std::to_string(1'000 + i), .value_bytes_max = value_bytes_max});
+    return ask_in_transaction(std::move(all));
+  }
+  const vote& vote_of(std::uint64_t asked) const { return std::get<vote>(std::get<participant_response>(replies.at(asked))); }
+  // Whether no value has been read from the disk.
+  bool are_values_cold(int count) const {
+    for (int i = 0; i < count; ++i)
+      if (const read_attempt attempt(*store); store->latest("b/" + std::to_string(1'000 + i))) return false;
+    return true;
+  }
   // Returns how many orders there were.
   int fetch_all() {
     int orders = 0;
@@ -107,12 +132,8 @@ CAF_TEST(a request that waits for the disk is refused when the leadership ends) 
 CAF_TEST(the abort of a transaction does not overtake its read) {
   write_keys(1);
   restart_cold();
-  const auto of_transaction = [&](participant_body body) {
-    return ask(participant_request{
-        partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
-  };
-  of_transaction(participant_read{.key = "b/1000", .lock = lock_demand::exclusive});
-  of_transaction(participant_resolve{});
+  ask_in_transaction(participant_read{.key = "b/1000", .lock = lock_demand::exclusive});
+  ask_in_transaction(participant_resolve{});
   CAF_CHECK_EQUAL(fetch_all(), 1);
   CAF_CHECK(!core->holds_transactions());
 }
@@ -197,6 +218,53 @@ CAF_TEST(a follower keeps its cache current for when it leads) {
   commit();
   CAF_CHECK_EQUAL(answer(ask(get("b/1000"))), "v r1");
   CAF_CHECK_EQUAL(core->look().cache_misses, 0u);
+}
+
+CAF_TEST(requests that need no values load none) {
+  restart_with_large_values(20);
+  const auto read = read_keys(10, 0);
+  CAF_CHECK_EQUAL(fetch_all(), 1);
+  CAF_REQUIRE_EQUAL(vote_of(read).found.size(), 10u);
+  const auto& last = vote_of(read).found.back();
+  CAF_CHECK_EQUAL(last.omitted_bytes, 300'000u);
+
+  const auto validated = ask_in_transaction(participant_validate{{{{.key = "b/1010", .is_known = true}}, {}}});
+  const auto checked = ask(exists_request{.key = "b/1011"});
+  const auto overwritten = ask(set("b/1012", "w"));
+  const auto deleted = ask(delete_request{.key = "b/1013"});
+  fetch_all();
+  commit();
+  CAF_CHECK(!vote_of(validated).is_yes);
+  CAF_CHECK(std::get<exists_response>(replies.at(checked)).is_found);
+  CAF_CHECK_EQUAL(answer(overwritten), "set r1");
+  CAF_CHECK_EQUAL(answer(deleted), "deleted r0");
+  CAF_CHECK(are_values_cold(12));
+  CAF_CHECK_LESS(core->look().cache_bytes, 10'000u);
+
+  const auto got = ask(get("b/1000"));
+  fetch_all();
+  CAF_CHECK_EQUAL(answer(got), std::string(300'000, 'v') + " r0");
+}
+
+CAF_TEST(a read of many keys loads only the values of its vote) {
+  restart_with_large_values(20);
+  const auto read = read_keys(20, any_value_bytes);
+  CAF_CHECK_EQUAL(fetch_all(), 2);
+  CAF_CHECK_EQUAL(vote_of(read).found.size(), 3u);
+  CAF_CHECK_LESS(core->look().cache_bytes, 1'000'000u);
+}
+
+CAF_TEST(fetched values count against the budget and are dropped if it is full) {
+  const auto budget = std::make_shared<local_memory_budget>(700'000, 1);
+  restart_with_large_values(4, {.bounds = {}, .request_budget = budget, .history = {}});
+  std::vector<std::uint64_t> asked;
+  for (const auto* key : {"b/1000", "b/1001", "b/1002", "b/1003"}) asked.push_back(ask(get(key)));
+  for (auto& order : fetches)
+    for (const auto& one : std::exchange(order.fetches, {})) one();
+  CAF_CHECK_EQUAL(budget->used(), 600'000u);
+  fetch_all();
+  for (const auto one : asked) CAF_CHECK_EQUAL(answer(one).size(), 300'003u);
+  CAF_CHECK_EQUAL(budget->used(), 0u);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -290,4 +290,55 @@ CAF_TEST(a sweep forgets a record if nothing is written) {
   CAF_CHECK_EQUAL(outcome(demand(participant_lookup{})), "aborted");
 }
 
+CAF_TEST(tried locks end before a key that is not free and wait for nothing) {
+  reserve_all({"x/b"}, reserve_mode::confirmed);
+  transaction_number = 2;
+  CAF_CHECK_EQUAL(said<vote>(reserve_all({"a", "x/b", "y"}, reserve_mode::tried)).found.size(), 1u);
+  CAF_CHECK_EQUAL(core->look().lock_waiters, 0u);
+  transaction_number = 1;
+  CAF_CHECK_EQUAL(outcome(reserve_all({"y"}, reserve_mode::confirmed)), "yes");
+  // The other one has kept no intent lock.
+  CAF_CHECK_EQUAL(outcome(demand(participant_list{{.bucket = "x"}, lock_demand::shared})), "read");
+  CAF_CHECK_EQUAL(outcome(reserve_all({"a"}, reserve_mode::confirmed)), "none");
+}
+
+CAF_TEST(a lock that is given back goes to its waiter and frees its bucket with the last key) {
+  reserve_all({"x/a", "x/b"}, reserve_mode::tried);
+  const auto written = ask(set("x/b", "v"));
+  transaction_number = 2;
+  reserve_all({"x/b"}, reserve_mode::given_back);
+  CAF_CHECK(uncommitted.empty());
+  transaction_number = 1;
+  reserve_all({"x/b"}, reserve_mode::given_back);
+  commit();
+  CAF_CHECK_EQUAL(answer(written), "set r0");
+  transaction_number = 2;
+  const auto listed = demand(participant_list{{.bucket = "x"}, lock_demand::shared});
+  CAF_CHECK_EQUAL(outcome(listed), "none");
+  transaction_number = 1;
+  reserve_all({"x/a"}, reserve_mode::given_back);
+  CAF_CHECK_EQUAL(outcome(listed), "read");
+}
+
+CAF_TEST(a late request to give locks back leaves a promise alone) {
+  promise();
+  reserve_all({"k"}, reserve_mode::given_back);
+  CAF_CHECK_EQUAL(answer(ask(get("k"))), "none");
+}
+
+CAF_TEST(tried locks heed which keys and buckets were lately wanted in a stronger mode) {
+  for (transaction_number = 1; transaction_number <= 2; ++transaction_number) {
+    reserve_all({"k"}, reserve_mode::confirmed, lock_demand::shared);
+    demand(participant_list{{.bucket = "x"}, lock_demand::shared});
+  }
+  transaction_number = 1;
+  reserve_all({"k"}, reserve_mode::confirmed);
+  transaction_number = 2;
+  reserve_all({"x/a"}, reserve_mode::confirmed);
+  for (transaction_number = 2; transaction_number >= 1; --transaction_number) demand(participant_resolve{});
+  transaction_number = 3;
+  CAF_CHECK(said<vote>(reserve_all({"k"}, reserve_mode::tried, lock_demand::shared)).found.at(0).lock == lock_demand::exclusive);
+  CAF_CHECK(said<vote>(reserve_all({"x/b"}, reserve_mode::tried)).found.empty());
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

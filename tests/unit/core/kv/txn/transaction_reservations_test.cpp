@@ -111,6 +111,42 @@ struct fixture : transaction_manager_fixture {
     CAF_CHECK_EQUAL(text_of(told.reserved_writes), key_of(partition) + '=' + value + ' ');
   }
 
+  // Locks so many keys ahead, and grants the first one.
+  std::uint64_t lock_ahead(int keys) {
+    lock_step ahead;
+    for (int i = 0; i < keys; ++i) ahead.locks.push_back({.key = "k" + std::to_string(100 + i)});
+    const auto locked = begin(std::move(ahead), false);
+    CAF_REQUIRE_EQUAL(own.size() + remote.size(), 1u);
+    grant_until("");
+    return locked;
+  }
+  // Answers all requests for keys that are under way, as if only this key were not free. Returns their keys.
+  std::set<std::string> grant_until(const std::string& busy) {
+    std::set<std::string> keys;
+    const auto singles = unanswered<participant_read>();
+    for (const auto& [token, request] : unanswered<participant_reserve>()) {
+      const auto& body = std::get<participant_reserve>(request.body);
+      for (const auto& read : body.reads) keys.insert(read.key);
+      const auto free = std::ranges::find(body.reads, busy, &participant_read::key) - body.reads.begin();
+      const auto answer = vote_with(body.mode == reserve_mode::given_back ? 0 : static_cast<std::size_t>(free), "50");
+      own.contains(token) ? answer_own(token, answer) : answer_remote(token, answer);
+    }
+    for (const auto& [token, request] : singles) {
+      keys.insert(std::get<participant_read>(request.body).key);
+      const participant_response answer = read_answer{holding("50"), wall_ms};
+      own.contains(token) ? answer_own(token, answer) : answer_remote(token, answer);
+    }
+    return keys;
+  }
+  // The reads of all unanswered requests.
+  std::vector<participant_read> reads_asked() const {
+    std::vector<participant_read> all;
+    for (const auto& [token, request] : unanswered<participant_read>()) all.push_back(std::get<participant_read>(request.body));
+    for (const auto& [token, request] : unanswered<participant_reserve>())
+      std::ranges::copy(std::get<participant_reserve>(request.body).reads, std::back_inserter(all));
+    return all;
+  }
+
   std::uint64_t commits(commit_kind kind) { return manager.take_counts().commits.at(static_cast<std::size_t>(kind)); }
 
   static std::string text_of(const std::vector<intended_write>& writes) {
@@ -174,8 +210,8 @@ CAF_TEST(an interactive step is one confirmed request for each partition) {
   CAF_CHECK_EQUAL(outcome(read), "done");
 }
 
-CAF_TEST(locks ahead keep the order of names and are not reserved) {
-  const auto locked = begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false);
+CAF_TEST(with older nodes locks ahead are taken one after the other in the order of names) {
+  const auto locked = begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false, format_level_of_tried_locks - 1);
   std::string last;
   for (int i = 0; i < 3; ++i) {
     CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
@@ -290,6 +326,96 @@ CAF_TEST(a long script that others wait for begins again without promises) {
   ask_after(1);
   expect_release(reservation, "01");
   expect_commit_under_locks(2);
+}
+
+CAF_TEST(two rounds lock any number of free keys ahead) {
+  const auto locked = lock_ahead(200);
+  CAF_CHECK_EQUAL(reserving(reserve_mode::tried).size(), 4u);
+  grant_until("");
+  CAF_CHECK_EQUAL(outcome(locked), "done");
+}
+
+CAF_TEST(later locks are given back before the wait for a key that is not free) {
+  const auto locked = lock_ahead(200);
+  grant_until("k200");
+  CAF_CHECK(!reserving(reserve_mode::given_back).empty());
+  const auto given_back = grant_until("");
+  CAF_CHECK_GREATER(given_back.size(), 50u);
+  CAF_CHECK_GREATER(*given_back.begin(), "k200");
+  CAF_REQUIRE_EQUAL(own.size() + remote.size(), 1u);
+  CAF_CHECK_EQUAL(reads_asked().front().key, "k200");
+  CAF_CHECK(reads_asked().front().order == wait_order::in_order);
+  grant_until("");
+  CAF_CHECK(grant_until("").contains(*given_back.rbegin()));
+  CAF_CHECK_EQUAL(outcome(locked), "done");
+}
+
+CAF_TEST(a value is read only when a step needs it) {
+  const auto key = key_of(1);
+  const auto checked = begin(exists_request{.key = key}, false);
+  CAF_CHECK_EQUAL(reads_asked().at(0).value_bytes_max, 0u);
+  answer_next<participant_read>(participant_response(read_answer{holding(""), wall_ms, lock_demand::shared, false, 2}));
+  CAF_CHECK(std::get<exists_response>(replies.at(checked)).is_found);
+  number = 1;
+  const auto got = ask(get_request{.key = key});
+  CAF_CHECK_EQUAL(reads_asked().at(0).value_bytes_max, any_value_bytes);
+  grant_until("");
+  CAF_CHECK_EQUAL(std::get<get_response>(replies.at(got)).value, "50");
+  CAF_CHECK_EQUAL(std::get<get_response>(replies.at(ask(get_request{.key = key}))).value, "50");
+}
+
+CAF_TEST(a value that an older participant has sent unasked is not taken for absent) {
+  begin(exists_request{.key = key_of(1)}, false);
+  grant_until("");
+  number = 1;
+  const auto got = ask(get_request{.key = key_of(1)});
+  grant_until("");
+  CAF_CHECK_EQUAL(std::get<get_response>(replies.at(got)).value, "50");
+}
+
+CAF_TEST(a step stops reading once its answer is too large and asks for few keys after a full vote) {
+  several_step gets;
+  for (int i = 0; i < 100; ++i) gets.operations.emplace_back(get_request{.key = "b/" + std::to_string(i)});
+  const auto asked_for = begin(std::move(gets), false);
+  const std::string large(900'000, 'v');
+  answer_next<participant_reserve>(vote_with(1, large));
+  CAF_CHECK_EQUAL(reads_asked().size(), 2u);
+  answer_next<participant_reserve>(vote_with(1, large));
+  answer_next<participant_reserve>(vote_with(1, large));
+  CAF_CHECK_EQUAL(outcome(asked_for), "invalid_argument");
+  CAF_CHECK(reads_asked().empty());
+}
+
+CAF_TEST(a reservation that meets an overloaded partition asks again for a promise) {
+  begin_adding();
+  const auto refused = answer_next<participant_reserve>(error{errc::overloaded, "overloaded"});
+  now += std::chrono::milliseconds(50);
+  step(manager_tick{});
+  CAF_CHECK_EQUAL(asked_at<participant_resolve>(), "");
+  CAF_CHECK(reserving(reserve_mode::promised).at(0) == refused);
+}
+
+CAF_TEST(a transaction may wait again once it has given back what an older one wanted) {
+  lock_ahead(200);
+  hear_of(header.id, {.is_wanted = true, .is_wound = true, .order = wait_order::out_of_order});
+  grant_until("k200");
+  while (!unanswered<participant_stop_waiting>().empty()) answer_next<participant_stop_waiting>(participant_response(transaction_status{}));
+  grant_until("");
+  CAF_CHECK_EQUAL(reads_asked().front().key, "k200");
+  CAF_CHECK_EQUAL(asked_at<participant_stop_waiting>(), "");
+}
+
+CAF_TEST(reading the value of a held key leaves the next lock in order) {
+  begin(exists_request{.key = "b/a"}, false);
+  grant_until("");
+  partition_request request;
+  request.origin = ++origin;
+  request.client = 7;
+  request.level = format_level_max;
+  request.op = transaction_request{header, 2, heard, several_step{{get_request{.key = "b/a"}, set_request{.key = "b/z"}}}};
+  send(std::move(request));
+  CAF_REQUIRE_EQUAL(reads_asked().size(), 2u);
+  CAF_CHECK(reads_asked().front().order == wait_order::in_order);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

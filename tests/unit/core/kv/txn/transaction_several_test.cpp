@@ -222,6 +222,7 @@ CAF_TEST(a step that would write too much has written nothing) {
   --number;  // it is no step
   heard = heard_before;
   const auto look = ask(gets(keys));
+  find(keys[0], at(1, "old"));  // the set has not needed the value
   CAF_CHECK_EQUAL(std::get<get_response>(answers(look)[0]).value.str(), "old");
   CAF_CHECK(!std::get<get_response>(answers(look)[1]).is_found);
 }
