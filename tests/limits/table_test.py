@@ -338,9 +338,10 @@ def fill_original_transaction(trial: Trial, caller: Original, legal: list[dict],
     def call_of(operations: list[dict]) -> m.Call:
         if operations[0]["op"] == "set":
             return m.original_set(operations[0]["key"], operations[0]["value"].encode())
-        return m.original_exists_many([operation["key"] for operation in operations])
+        many = m.original_get_many if operations[0]["op"] == "get" else m.original_exists_many
+        return many([operation["key"] for operation in operations])
 
-    ask, per_call = caller.begin(), 1 if excess["op"] == "set" else 500
+    ask, per_call = caller.begin(), 500 if excess["op"] == "exists" else 1
     for at in range(0, len(legal), per_call):
         succeeds(ask(call_of(legal[at:at + per_call])))
     trial.refused(ask(call_of([excess])))

@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "core/api/operation.hpp"
-#include "core/kv/mvcc/bounded_version.hpp"
 #include "core/kv/mvcc/version_reader.hpp"
 
 namespace kahuna::kv {

@@ -16,7 +16,6 @@
 #include "core/base/errc.hpp"
 #include "core/base/read_attempt.hpp"
 #include "core/base/time.hpp"
-#include "core/kv/mvcc/bounded_version.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
 #include "core/kv/mvcc/session_table.hpp"
 #include "core/kv/mvcc/version_reader.hpp"

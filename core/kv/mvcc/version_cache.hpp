@@ -15,7 +15,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
-#include "core/kv/mvcc/bounded_version.hpp"
+#include "core/kv/mvcc/version_reader.hpp"
 
 namespace kahuna::kv {
 

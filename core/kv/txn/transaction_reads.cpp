@@ -223,8 +223,10 @@ bool transaction_manager_core::keep_key(transaction& t, partition_id partition, 
   return true;
 }
 
-// A step whose answer is going to be too large reads no further. False: it was answered.
+// A step whose answer is going to be too large reads no further. False: it was answered. A whole transaction with writes goes on,
+// because it has to commit that error as its receipt.
 bool transaction_manager_core::count_returned(transaction& t, const key_name& name, const shared_bytes& value) {
+  if (t.whole && t.whole->may_write()) return true;
   if (value.empty() || (t.whole ? t.whole->wanted() : t.wanted).at(name).use != value_use::returned) return true;
   t.returned_bytes += t.whole ? t.whole->answered_bytes_of(value) : value.size();
   if (t.returned_bytes <= options_.answered_bytes_max) return true;

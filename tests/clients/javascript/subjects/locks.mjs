@@ -214,7 +214,8 @@ export async function droppedAndReleasedLocksAreNotChecked(f) {
   await eventually(() => proxy.seen(/^GET \/v1\/locks.*kept/).length > 1, 30_000);
   await f.db.set(f.key('end'), '1');
   await program;
-  assert.equal(...proxy.seen(checking).slice(-2).map(call => call.url));
+  // The timeout is the time that is left of the call.
+  assert.equal(...proxy.seen(checking).slice(-2).map(call => call.url.replace(/timeout=\d+/, '')));
 }
 
 export async function endedSessionIsRefused(f) {
