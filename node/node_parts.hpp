@@ -165,8 +165,9 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
   std::shared_ptr<kv::node_cache> cache;
-  std::shared_ptr<actors::reading_threads> reading = std::make_shared<actors::reading_threads>();  // until the memory is divided
-  std::shared_ptr<kv::time_budget> network_time;  // of the partitions on the network's thread
+  std::shared_ptr<actors::reading_threads> reading =
+      std::make_shared<actors::reading_threads>();  // until the memory is divided
+  std::shared_ptr<kv::time_budget> network_time;    // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;
   membership member;  // as known at the start

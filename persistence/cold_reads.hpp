@@ -44,7 +44,8 @@ class cursor_trail {
     ++nexts_;
     ++moves_;
   }
-  // Requires a current attempt. `wants_one`: the cursor looks for one version of a key, so its first miss fetches no further ones.
+  // Requires a current attempt. `wants_one`: the cursor looks for one version of a key, so its first miss fetches no further
+  // ones.
   void note_miss(const key_range& range, bool wants_one) const;
 
  private:

@@ -176,7 +176,8 @@ result<std::optional<kv::version>> data_store::latest(std::string_view key) cons
 
 result<kv::bounded_version> data_store::latest_within(std::string_view key, std::uint32_t value_bytes_max) const {
   if (value_bytes_max != kv::any_value_bytes && index_.has_begun()) {
-    const auto row = unwritten_.may_hold(mark_of(key)) ? index_.find(key) : present_index::find_in(*store_, index_.stored_key(key));
+    const auto row =
+        unwritten_.may_hold(mark_of(key)) ? index_.find(key) : present_index::find_in(*store_, index_.stored_key(key));
     if (!row) return damaged(key, row.error().message);
     if (auto enough = version_in(*row, value_bytes_max)) return std::move(*enough);
   }
@@ -186,10 +187,12 @@ result<kv::bounded_version> data_store::latest_within(std::string_view key, std:
 }
 
 // Other threads cannot see what is not written yet. The key's next reader reports damage.
-fetch data_store::fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<kv::fetched_version> into) const {
+fetch data_store::fetch_latest(std::string_view key, std::uint32_t value_bytes_max,
+                               std::shared_ptr<kv::fetched_version> into) const {
   if (unwritten_.may_hold(mark_of(key)) && !KAHUNA_PLANTED("cold.fetch_misses_unwritten_version")) return nullptr;
   auto row_key = value_bytes_max != kv::any_value_bytes && index_.has_begun() ? index_.stored_key(key) : std::string();
-  return [store = store_.get(), row_key = std::move(row_key), versions = versions_of(key), value_bytes_max, into = std::move(into)] {
+  return [store = store_.get(), row_key = std::move(row_key), versions = versions_of(key), value_bytes_max,
+          into = std::move(into)] {
     if (!row_key.empty()) {
       const auto row = present_index::find_in(*store, row_key);
       if (!row) return;

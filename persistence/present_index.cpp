@@ -24,7 +24,8 @@ result<std::optional<index_row>> row_in(std::string_view stored, const result<st
   if (!*record) return std::optional<index_row>();
   auto row = decode_index_row(stored, **record);
   if (row) return std::optional(std::move(*row));
-  return damaged_index("key " + printable(stored.substr(key_begins_at, stored.size() - key_begins_at - 1)) + ": " + row.error().message);
+  return damaged_index("key " + printable(stored.substr(key_begins_at, stored.size() - key_begins_at - 1)) + ": " +
+                       row.error().message);
 }
 
 bool is_by_view(timestamp stamp, timestamp visible, std::uint64_t live_at_ms) {

@@ -46,7 +46,8 @@ void reading_threads::add(std::function<void()> job, fetch_order::purpose of) {
   if (is_stopped_) return;
   auto& queue = of == fetch_order::purpose::log ? of_logs_ : of == fetch_order::purpose::request ? of_requests_ : background_;
   const auto due = of_logs_.size() + of_requests_.size() + (has_background_job() ? background_.size() : 0);
-  if (threads_allowed_ < threads_max_ && std::chrono::steady_clock::now() > refused_at_ + idle_time_max_) threads_allowed_ = threads_max_;
+  if (threads_allowed_ < threads_max_ && std::chrono::steady_clock::now() > refused_at_ + idle_time_max_)
+    threads_allowed_ = threads_max_;
   if (due >= idle_ && threads_.size() < threads_allowed_) start_thread();
   const bool has_threads = !threads_.empty();
   if (has_threads) queue.push_back(std::exchange(job, nullptr));

@@ -20,7 +20,7 @@ struct script_name {
   std::string name{};    // of a bucket: without a trailing '/'
   bool is_read = false;  // also by a write with CMP, which reveals the value
   bool is_written = false;
-  bool is_current = false;  // some statement names it without AT or AS OF, and the script is no snapshot
+  bool is_current = false;   // some statement names it without AT or AS OF, and the script is no snapshot
   bool needs_value = false;  // some statement returns, compares or rewrites the key's value
 
   friend bool operator==(const script_name&, const script_name&) = default;

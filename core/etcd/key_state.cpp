@@ -30,16 +30,17 @@ result<std::optional<key_value>> layered_state::find(std::string_view key) const
 
 std::optional<error> layered_state::walk(std::string_view first, std::string_view end, const visitor& visit,
                                          std::string* cut) const {
-  return lay_over([&](const visitor& merge, std::string* passed) { return below_.walk(first, end, merge, passed); }, first, end, visit, cut);
+  return lay_over([&](const visitor& merge, std::string* passed) { return below_.walk(first, end, merge, passed); }, first, end,
+                  visit, cut);
 }
 
 std::optional<error> layered_state::walk_names(const key_range& range, const visitor& visit, std::string* cut) const {
-  return lay_over([&](const visitor& merge, std::string* passed) { return below_.walk_names(range, merge, passed); }, range.from,
-                  range.to, visit, cut);
+  return lay_over([&](const visitor& merge, std::string* passed) { return below_.walk_names(range, merge, passed); },
+                  range.from, range.to, visit, cut);
 }
 
-std::optional<error> layered_state::lay_over(const lower_walk& below, std::string_view first, std::string_view end, const visitor& visit,
-                                             std::string* cut) const {
+std::optional<error> layered_state::lay_over(const lower_walk& below, std::string_view first, std::string_view end,
+                                             const visitor& visit, std::string* cut) const {
   auto newer = over_.lower_bound(first);
   const auto is_in_range = [&] { return newer != over_.end() && (end.empty() || newer->first < end); };
   // Returns false if the visitor stops the walk.

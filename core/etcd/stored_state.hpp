@@ -37,8 +37,8 @@ class stored_state final : public key_state {
 
  private:
   using version_visitor = std::function<bool(std::string_view name, const kv::version& newest)>;
-  std::optional<error> walk_present(std::string_view first, std::string_view end, bool omits_values, const version_visitor& visit,
-                                    std::string* cut) const;
+  std::optional<error> walk_present(std::string_view first, std::string_view end, bool omits_values,
+                                    const version_visitor& visit, std::string* cut) const;
 
   const kv::version_reader& versions_;
   timestamp visible_;

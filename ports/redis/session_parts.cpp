@@ -13,8 +13,11 @@ namespace {
 // A step with so many keys ends well within its deadline, and does not hold its locks for long.
 constexpr std::size_t part_keys_max = 1'000;
 
-// Returns the keys of the next part after these were refused. A read has loaded values in vain, so it starts again from one key.
-std::size_t keys_after_refusal(const command_row& row, std::size_t keys) { return row.need == key_need::value ? 1 : (keys + 1) / 2; }
+// Returns the keys of the next part after these were refused. A read has loaded values in vain, so it starts again from one
+// key.
+std::size_t keys_after_refusal(const command_row& row, std::size_t keys) {
+  return row.need == key_need::value ? 1 : (keys + 1) / 2;
+}
 
 // Parts double, but only until values of the last size fill three quarters of a reply.
 std::size_t keys_after_reply(std::size_t keys_max, std::size_t keys, std::size_t reply_bytes, std::size_t reply_bytes_max) {
@@ -47,7 +50,8 @@ void session::send_part(const command_row& row, std::size_t place, std::size_t k
             [=, this, &row, next = place + taken.size()](const auto& step, const result<kv::redis_response>& ran) {
               if (ran) {
                 if (take_part(*ran))
-                  send_part(row, next, keys_after_reply(keys_max, keys, ran->replies[0].size(), bounds().transaction_bytes_max()));
+                  send_part(row, next,
+                            keys_after_reply(keys_max, keys, ran->replies[0].size(), bounds().transaction_bytes_max()));
                 return;
               }
               const auto& why = ran.error();

@@ -19,7 +19,16 @@ using namespace kahuna::testing;
 
 namespace {
 
-enum class style : std::uint8_t { script, two_buckets, write_first, list_first, mixed, neighbours, transfer_of_2, transfer_of_4 };
+enum class style : std::uint8_t {
+  script,
+  two_buckets,
+  write_first,
+  list_first,
+  mixed,
+  neighbours,
+  transfer_of_2,
+  transfer_of_4
+};
 
 class contention {
  public:
@@ -65,7 +74,8 @@ class contention {
     if (c.how >= style::transfer_of_2) {
       c.keys.clear();
       while (c.keys.size() < (c.how == style::transfer_of_2 ? 2u : 4u))
-        if (const kv::wanted_lock account{.key = "account" + std::to_string(dice_.below(10))}; std::ranges::count(c.keys, account) == 0)
+        if (const kv::wanted_lock account{.key = "account" + std::to_string(dice_.below(10))};
+            std::ranges::count(c.keys, account) == 0)
           c.keys.push_back(account);
     }
     c.attempts.emplace(client::transaction_options{}, timestamp_at(simulation_.time().wall_now_ms()), prng(dice_.next()));

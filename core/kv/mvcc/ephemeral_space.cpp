@@ -11,7 +11,8 @@ result<written_version> ephemeral_space::written(const std::string& key, std::ui
   return found;
 }
 
-result<readable_version> ephemeral_space::readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) {
+result<readable_version> ephemeral_space::readable(const std::string& key, std::uint32_t value_bytes_max,
+                                                   std::uint64_t now_ms) {
   return readable_version{*written(key, value_bytes_max), now_ms};
 }
 

@@ -67,7 +67,8 @@ void persistent_space::write(const std::string& key, version newest, proposal_nu
 // Judges expiry as of now. If a modification of the key is under way, judges as of its evaluation: it may extend a live key,
 // which is then never absent, so no read may report it expired. The time is never below the applied stamp, since reads may have
 // reported expiries up to there.
-result<readable_version> persistent_space::readable(const std::string& key, std::uint32_t value_bytes_max, std::uint64_t now_ms) {
+result<readable_version> persistent_space::readable(const std::string& key, std::uint32_t value_bytes_max,
+                                                    std::uint64_t now_ms) {
   auto judged_ms = now_ms;
   if (const auto under_way = overlay_.find(key); under_way != overlay_.end())
     judged_ms = std::max(unix_ms(store_.applied_stamp()), std::min(now_ms, under_way->second.judged_ms));

@@ -1,8 +1,9 @@
 // Keeps the partition core from waiting for the disk (docs/internals/storage.md, "Reads from disk").
 //
-// The keys that a request names are loaded into the cache before it is evaluated, with those values that it needs and its answer
-// can hold. A request that finds its keys only while it reads is evaluated in a read_attempt, and abandoned if that ends with an
-// error. Either way it is admitted anew after the fetches, so that all its checks are made in the moment of its evaluation.
+// The keys that a request names are loaded into the cache before it is evaluated, with those values that it needs and its
+// answer can hold. A request that finds its keys only while it reads is evaluated in a read_attempt, and abandoned if that ends
+// with an error. Either way it is admitted anew after the fetches, so that all its checks are made in the moment of its
+// evaluation.
 #include <algorithm>
 #include <iterator>
 #include <type_traits>
@@ -95,8 +96,8 @@ bool is_attempted(const operation& op) {
 
 bool partition_core::may_miss(const partition_request& request) { return !request.is_internal && request.misses < misses_max; }
 
-// After a miss, the room that is left is unknown. A further value is then read only if it is within its share, or once its size is
-// known and fits.
+// After a miss, the room that is left is unknown. A further value is then read only if it is within its share, or once its size
+// is known and fits.
 void partition_core::load(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked, bool waits_here) {
   if (lacked.room.is_full()) return;
   if (const auto order = waits_here ? cold_.requests.order_for(key) : 0; order != 0) {
@@ -104,16 +105,21 @@ void partition_core::load(const std::string& key, std::uint32_t value_bytes_max,
     return;
   }
   auto found = persistent_.cached(key);
-  if (!found) found = read_or_fetch(key, lacked.is_empty() ? value_bytes_max : std::min(value_bytes_max, lacked.room.share()), lacked, waits_here);
+  if (!found)
+    found = read_or_fetch(key, lacked.is_empty() ? value_bytes_max : std::min(value_bytes_max, lacked.room.share()), lacked,
+                          waits_here);
   if (!found) return;
   const auto bytes = found->held_bytes() + found->omitted_bytes;
-  if (bytes <= value_bytes_max && lacked.room.take(bytes) && found->omitted_bytes != 0) read_or_fetch(key, any_value_bytes, lacked, waits_here);
+  if (bytes <= value_bytes_max && lacked.room.take(bytes) && found->omitted_bytes != 0)
+    read_or_fetch(key, any_value_bytes, lacked, waits_here);
 }
 
-// The index has no rows for expired keys, so their values are read in vain. The reading threads do that beyond the size of a vote.
-std::optional<bounded_version> partition_core::read_or_fetch(const std::string& key, std::uint32_t value_bytes_max, lacked_reads& lacked,
-                                                             bool waits_here) {
-  if (waits_here && lacked.skipped_bytes > voted_bytes_max && add_fetch(key, value_bytes_max, lacked, waits_here)) return std::nullopt;
+// The index has no rows for expired keys, so their values are read in vain. The reading threads do that beyond the size of a
+// vote.
+std::optional<bounded_version> partition_core::read_or_fetch(const std::string& key, std::uint32_t value_bytes_max,
+                                                             lacked_reads& lacked, bool waits_here) {
+  if (waits_here && lacked.skipped_bytes > voted_bytes_max && add_fetch(key, value_bytes_max, lacked, waits_here))
+    return std::nullopt;
   auto [found, skipped_bytes, missed] = persistent_.load(key, value_bytes_max);
   lacked.skipped_bytes += skipped_bytes;
   if (missed.empty() || add_fetch(key, value_bytes_max, lacked, waits_here)) return std::move(found);
@@ -156,7 +162,8 @@ void partition_core::evaluate_without_waiting(partition_request request, instant
     static_cast<void>(why_not_recalled(request));
     lacked.missed = std::move(attempt.missed);
   }
-  if (!has_attempt) for_each_read_key(request.op, [&](const std::string& key, std::uint32_t bytes_max) { load(key, bytes_max, lacked); });
+  if (!has_attempt)
+    for_each_read_key(request.op, [&](const std::string& key, std::uint32_t bytes_max) { load(key, bytes_max, lacked); });
   if (!lacked.is_empty()) return await_fetches(std::move(request), std::move(lacked));
   if (!has_attempt) return evaluate_here();
 

@@ -181,8 +181,8 @@ bool whole_transaction_runner::find_parts(const partition_core& anchor, const wh
 }
 
 // It would wait at the anchor for the disk.
-lacked_reads whole_transaction_runner::load(const partition_core& anchor, const whole_transaction& whole, const working_set& keys,
-                                            const parts& all) {
+lacked_reads whole_transaction_runner::load(const partition_core& anchor, const whole_transaction& whole,
+                                            const working_set& keys, const parts& all) {
   lacked_reads lacked{.room = {runner_bytes_max, keys.keys.size()}};
   for (const auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
@@ -206,8 +206,8 @@ bool whole_transaction_runner::pass_others(partition_request& request, const wor
 }
 
 // An answer that reveals an expiry needs an entry with a later stamp (partition_core.hpp, invariant 6).
-whole_transaction_runner::reading whole_transaction_runner::read(const whole_transaction& whole, working_set& keys, const parts& all,
-                                                                 timestamp stamp) {
+whole_transaction_runner::reading whole_transaction_runner::read(const whole_transaction& whole, working_set& keys,
+                                                                 const parts& all, timestamp stamp) {
   const auto now_ms = unix_ms(stamp);
   auto found = reading::applied;
   std::size_t bytes = 0;

@@ -56,7 +56,8 @@ class whole_transaction_runner {
   bool try_to_run(partition_core& anchor, partition_request& request);
   std::size_t commands_to_run(const partition_core& anchor, const transaction_step& step) const;
   bool find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys, parts& all) const;
-  static lacked_reads load(const partition_core& anchor, const whole_transaction& whole, const working_set& keys, const parts& all);
+  static lacked_reads load(const partition_core& anchor, const whole_transaction& whole, const working_set& keys,
+                           const parts& all);
   bool pass_others(partition_request& request, const working_set& keys, const parts& all) const;
   enum class reading : std::uint8_t { applied, needs_entry, unfit };
   static reading read(const whole_transaction& whole, working_set& keys, const parts& all, timestamp stamp);

@@ -43,7 +43,9 @@ namespace kahuna::kv {
 std::size_t bytes_of(const std::vector<intended_write>& writes);
 
 // Returns the bound for reading a key that is validated. Only the record of a required lock is judged by its value.
-inline std::uint32_t value_bytes_validated(const observed_key& was) { return was.required_token != timestamp{} ? any_value_bytes : 0; }
+inline std::uint32_t value_bytes_validated(const observed_key& was) {
+  return was.required_token != timestamp{} ? any_value_bytes : 0;
+}
 
 class participant {
  public:

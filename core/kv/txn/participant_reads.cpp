@@ -12,8 +12,10 @@
 namespace kahuna::kv {
 
 // Readers that were granted the shared lock together would wait for each other.
-lock_demand participant::guess_lock(const txn::transaction_id& id, const std::string& resource, lock_demand asked, instant now) {
-  if (asked != lock_demand::shared || !upgraded_.has(resource, now) || locks_.holds_only(id, resource, txn::lock_mode::shared)) return asked;
+lock_demand participant::guess_lock(const txn::transaction_id& id, const std::string& resource, lock_demand asked,
+                                    instant now) {
+  if (asked != lock_demand::shared || !upgraded_.has(resource, now) || locks_.holds_only(id, resource, txn::lock_mode::shared))
+    return asked;
   known_transactions_.at(id).read_for_writing.insert(resource);
   return lock_demand::exclusive;
 }
@@ -51,7 +53,8 @@ std::optional<read_answer> participant::lock_for(const partition_request& reques
   return std::nullopt;
 }
 
-std::optional<read_answer> participant::try_lock_for(const participant_request& asked, const participant_read& read, instant now) {
+std::optional<read_answer> participant::try_lock_for(const participant_request& asked, const participant_read& read,
+                                                     instant now) {
   const auto& id = asked.id;
   if (read.space == durability::persistent && reader_past_expiry(read.key, id)) return std::nullopt;
   read_answer found{.newest = {}, .lock = read.lock};
@@ -83,10 +86,12 @@ void participant::give_back(const participant_request& asked, const std::vector<
 
 void participant::release_needless_intent(const txn::transaction_id& id, const participant_read& read) {
   const auto bucket = resource_of_bucket_of(read.space, read.key);
-  if (locks_.holds_only(id, bucket, txn::lock_mode::intent) && !locks_.holds_any(id, key_resources_in(bucket))) locks_.release(id, bucket);
+  if (locks_.holds_only(id, bucket, txn::lock_mode::intent) && !locks_.holds_any(id, key_resources_in(bucket)))
+    locks_.release(id, bucket);
 }
 
-result<proposal_number> participant::read_into(read_answer& found, const participant_read& read, std::uint32_t value_bytes_max) {
+result<proposal_number> participant::read_into(read_answer& found, const participant_read& read,
+                                               std::uint32_t value_bytes_max) {
   if (read.is_bucket) return proposal_number{0};
   auto current = host_.keys_of(read.space).written(read.key, value_bytes_max);
   if (!current) return current.error();
@@ -142,7 +147,8 @@ void participant::evaluate(const partition_request& request, const participant_r
     if (bytes <= reads[i].value_bytes_max && !room.take(bytes)) verdict.found.resize(i);
   }
   if (body.mode == reserve_mode::promised) return promise_reserved(request, asked, reads, std::move(verdict));
-  if (body.mode != reserve_mode::unconfirmed) return host_.answer_when_certain(rests_on, request.origin, std::move(verdict), now);
+  if (body.mode != reserve_mode::unconfirmed)
+    return host_.answer_when_certain(rests_on, request.origin, std::move(verdict), now);
   // Another leader could give the revision and the stamp of an uncommitted version to another value, which would then pass the
   // validation. No other leader of the anchor accepts the commit.
   if (rests_on != 0 && asked.partition != asked.anchor)

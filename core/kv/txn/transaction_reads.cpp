@@ -223,8 +223,8 @@ bool transaction_manager_core::keep_key(transaction& t, partition_id partition, 
   return true;
 }
 
-// A step whose answer is going to be too large reads no further. False: it was answered. A whole transaction with writes goes on,
-// because it has to commit that error as its receipt.
+// A step whose answer is going to be too large reads no further. False: it was answered. A whole transaction with writes goes
+// on, because it has to commit that error as its receipt.
 bool transaction_manager_core::count_returned(transaction& t, const key_name& name, const shared_bytes& value) {
   if (t.whole && t.whole->may_write()) return true;
   if (value.empty() || (t.whole ? t.whole->wanted() : t.wanted).at(name).use != value_use::returned) return true;
@@ -266,7 +266,8 @@ void transaction_manager_core::took_reads(transaction& t, const call& asked, std
   };
   if (t.may_try && std::ranges::any_of(line, is_elsewhere)) return ask_each(t, line, reserve_mode::tried);
   // After a full vote, a request for all the rest would mostly be in vain, and the work would grow with the square of the keys.
-  const bool is_line_cut = !rest.empty() || (!line.empty() && routing::partition_of_key(options_.slices, line.front().key) == asked.partition);
+  const bool is_line_cut =
+      !rest.empty() || (!line.empty() && routing::partition_of_key(options_.slices, line.front().key) == asked.partition);
   ask_next(t, asked.line, is_line_cut ? 2 * found.size() : SIZE_MAX);
 }
 

@@ -32,7 +32,9 @@ class value_room {
   std::uint32_t share() const { return bounded(bytes_max_ / keys_); }
 
  private:
-  static std::uint32_t bounded(std::size_t bytes) { return static_cast<std::uint32_t>(std::min<std::size_t>(bytes, any_value_bytes)); }
+  static std::uint32_t bounded(std::size_t bytes) {
+    return static_cast<std::uint32_t>(std::min<std::size_t>(bytes, any_value_bytes));
+  }
 
   std::size_t bytes_max_ = SIZE_MAX;
   std::size_t keys_ = 1;

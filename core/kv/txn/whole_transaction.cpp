@@ -117,7 +117,8 @@ std::size_t whole_transaction::answered_bytes_of(const shared_bytes& value) cons
 }
 
 error whole_transaction::answer_too_large() const {
-  return redis_ != nullptr ? redis::too_large("return", limits_.answered_bytes_max) : step_reads_too_much(limits_.answered_bytes_max);
+  return redis_ != nullptr ? redis::too_large("return", limits_.answered_bytes_max)
+                           : step_reads_too_much(limits_.answered_bytes_max);
 }
 
 std::size_t whole_transaction::kept_bytes() const {

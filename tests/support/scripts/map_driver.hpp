@@ -61,8 +61,8 @@ class map_driver {
       return named.kind == used.kind && named.space == used.space && named.name == used.name;
     });
     KAHUNA_CHECK(found != names_.names.end(), used.name);
-    KAHUNA_CHECK(found->is_read >= used.is_read && found->is_written >= used.is_written && found->is_current >= used.is_current &&
-                     found->needs_value >= used.needs_value,
+    KAHUNA_CHECK(found->is_read >= used.is_read && found->is_written >= used.is_written &&
+                     found->is_current >= used.is_current && found->needs_value >= used.needs_value,
                  used.name);
   }
 

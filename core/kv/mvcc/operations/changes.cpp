@@ -89,7 +89,8 @@ class changes_builder {
       if (!ahead_->takes_next()) return false;
       if (const auto change = judge(row); change && *change) ahead_->count((*change)->value.size());
       if (request_.with_previous)
-        if (const auto before = store_.latest_by(row.key, row.stamp - 1); before && *before) ahead_->count((*before)->value.size());
+        if (const auto before = store_.latest_by(row.key, row.stamp - 1); before && *before)
+          ahead_->count((*before)->value.size());
     }
     return ++examined_ < limits_.rows_examined_max;
   }

@@ -40,11 +40,13 @@ struct fixture : partition_fixture {
     restart_cold(std::move(with));
   }
   std::uint64_t ask_in_transaction(participant_body body) {
-    return ask(participant_request{partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
+    return ask(participant_request{
+        partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
   }
   std::uint64_t read_keys(int count, std::uint32_t value_bytes_max) {
     participant_reserve all{.mode = reserve_mode::confirmed};
-    for (int i = 0; i < count; ++i) all.reads.push_back({.key = "b/" + std::to_string(1'000 + i), .value_bytes_max = value_bytes_max});
+    for (int i = 0; i < count; ++i)
+      all.reads.push_back({.key = "b/" + std::to_string(1'000 + i), .value_bytes_max = value_bytes_max});
     return ask_in_transaction(std::move(all));
   }
   const vote& vote_of(std::uint64_t asked) const { return std::get<vote>(std::get<participant_response>(replies.at(asked))); }

@@ -337,7 +337,8 @@ CAF_TEST(tried locks heed which keys and buckets were lately wanted in a stronge
   reserve_all({"x/a"}, reserve_mode::confirmed);
   for (transaction_number = 2; transaction_number >= 1; --transaction_number) demand(participant_resolve{});
   transaction_number = 3;
-  CAF_CHECK(said<vote>(reserve_all({"k"}, reserve_mode::tried, lock_demand::shared)).found.at(0).lock == lock_demand::exclusive);
+  CAF_CHECK(said<vote>(reserve_all({"k"}, reserve_mode::tried, lock_demand::shared)).found.at(0).lock ==
+            lock_demand::exclusive);
   CAF_CHECK(said<vote>(reserve_all({"x/b"}, reserve_mode::tried)).found.empty());
 }
 

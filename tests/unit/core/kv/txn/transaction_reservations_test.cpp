@@ -211,7 +211,8 @@ CAF_TEST(an interactive step is one confirmed request for each partition) {
 }
 
 CAF_TEST(with older nodes locks ahead are taken one after the other in the order of names) {
-  const auto locked = begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false, format_level_of_tried_locks - 1);
+  const auto locked =
+      begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false, format_level_of_tried_locks - 1);
   std::string last;
   for (int i = 0; i < 3; ++i) {
     CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
@@ -399,7 +400,8 @@ CAF_TEST(a transaction may wait again once it has given back what an older one w
   lock_ahead(200);
   hear_of(header.id, {.is_wanted = true, .is_wound = true, .order = wait_order::out_of_order});
   grant_until("k200");
-  while (!unanswered<participant_stop_waiting>().empty()) answer_next<participant_stop_waiting>(participant_response(transaction_status{}));
+  while (!unanswered<participant_stop_waiting>().empty())
+    answer_next<participant_stop_waiting>(participant_response(transaction_status{}));
   grant_until("");
   CAF_CHECK_EQUAL(reads_asked().front().key, "k200");
   CAF_CHECK_EQUAL(asked_at<participant_stop_waiting>(), "");
