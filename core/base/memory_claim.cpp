@@ -80,8 +80,12 @@ std::optional<error> result_meter::add(std::string_view key, std::string_view va
 
 std::optional<error> result_meter::reserve(std::size_t bytes) {
   if (claim_.resize(claim_.bytes() + bytes)) return std::nullopt;
-  // A retry would hardly succeed: the pages of this result that are under way take memory too.
-  if (claim_.bytes() + bytes > budget_->bytes_max() / 2)
+  return why_no_room(bytes);
+}
+
+// A retry of a long result would hardly succeed: its pages that are under way take memory too.
+error result_meter::why_no_room(std::size_t bytes) const {
+  if (budget_ != nullptr && claim_.bytes() + bytes > budget_->bytes_max() / 2)
     return error{errc::invalid_argument, "the result is too long for this node's memory (--memory); ask for less at a time"};
   return no_memory_left();
 }

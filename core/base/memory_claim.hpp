@@ -73,6 +73,8 @@ class result_meter {
   std::optional<error> add(std::string_view key, std::string_view value);
   // Claims memory that is not a part of the result. Error: overloaded.
   std::optional<error> reserve(std::size_t bytes);
+  // Returns the error for when the budget has had no room for so many more bytes of this result.
+  error why_no_room(std::size_t bytes = 0) const;
 
   std::size_t bytes() const { return bytes_; }
   const std::shared_ptr<memory_budget>& budget() const { return budget_; }

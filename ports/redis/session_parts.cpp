@@ -56,8 +56,9 @@ void session::send_part(const command_row& row, std::size_t place, std::size_t k
               }
               const auto& why = ran.error();
               if (why.code == errc::invalid_argument && keys > 1) return send_part(row, place, keys_after_refusal(row, keys));
+              if (is_no_memory_left(why)) return fail(parts_->meter.why_no_room(), step.may_write());
               // A command that has begun waits for its user's rate limit, which its own parts may have exhausted.
-              const auto pause = parts_->has_begun && !is_ending_ && !is_no_memory_left(why) ? pause_in(why) : std::nullopt;
+              const auto pause = parts_->has_begun && !is_ending_ ? pause_in(why) : std::nullopt;
               if (!pause) return fail(why, step.may_write());
               const auto again = await<bool>([=, this, &row](bool) { send_part(row, place, keys); });
               parts_->pause = thread().after(*pause, [again] { again(true); });

@@ -77,11 +77,13 @@ def restart(cluster: Cluster) -> None:
         wait_for(f"{node.name} to be ready", node.is_ready)
 
 
-def empty_page_cache(cluster: Cluster) -> None:
+def set_page_cache(cluster: Cluster, is_cold: bool) -> None:
     for path in cluster.folder.glob("n*/data/*.sst"):
         with contextlib.suppress(FileNotFoundError), path.open("rb") as table:
             os.fsync(table.fileno())
             os.posix_fadvise(table.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            while not is_cold and table.read(MIB):
+                pass
 
 
 class OneNode(unittest.TestCase):
@@ -112,9 +114,9 @@ class OneNode(unittest.TestCase):
         self.http = Http(self.cluster)
 
     @contextlib.contextmanager
-    def needing(self, values: int) -> Iterator[None]:
+    def needing(self, values: int, is_cold: bool = True) -> Iterator[None]:
         before = read_bytes_at_rest(self.cluster)
-        empty_page_cache(self.cluster)
+        set_page_cache(self.cluster, is_cold)
         yield
         read = sum(figure(node, "io", "rchar") for node in self.cluster.nodes) - before
         peak = max(figure(node, "status", "VmHWM") for node in self.cluster.nodes) >> 10
@@ -153,7 +155,7 @@ class OneNode(unittest.TestCase):
                 reply = ask(connection, "MGET", *names)
                 return isinstance(reply, Error) or all(len(value) == VALUE_BYTES for value in reply)
 
-        empty_page_cache(self.cluster)
+        set_page_cache(self.cluster, is_cold=True)
         with ThreadPoolExecutor(64) as callers:
             self.assertTrue(all(callers.map(get, [self.names[at:at + 4] for at in range(KEYS)])))
         self.assertEqual(self.cluster.faults(), [])
@@ -162,6 +164,10 @@ class OneNode(unittest.TestCase):
         names = self.names[:12_000_000 // VALUE_BYTES]
         with self.needing(len(names)):
             self.assertEqual([len(value) for value in ask(self.redis, "MGET", *names)], [VALUE_BYTES] * len(names))
+
+    def test_mget_that_can_never_fit_asks_for_no_retry(self) -> None:
+        for count in range(KEYS // 2, KEYS + 1, KEYS // 8):
+            self.assertIn("too long for this node's memory", ask(self.redis, "MGET", *self.names[:count]).text)
 
     def test_a_transaction_whose_answer_is_too_large(self) -> None:
         # It is refused when it has read more than 2 MiB.
@@ -194,13 +200,21 @@ class OneNode(unittest.TestCase):
         with self.needing(KEYS // 4):
             succeeds(EtcdGrpc(self.cluster).list("pods/"))
 
+    def overwrite(self, names: list[str]) -> None:
+        keys = [Redis.key_prefix + name for name in names]
+        self.assertEqual(ask(self.redis, "DEL", *names[0::4]), len(names) // 4)
+        self.assertEqual(ask(self.redis, "MSET", *(word for name in names[1::4] for word in (name, "v"))), OK)
+        succeeds(self.http.transaction([{"op": "delete", "key": key} for key in keys[2::4]]))
+        with contextlib.closing(Native(self.cluster)) as shell:
+            succeeds(shell.ask_all([["set", key, "v"] for key in keys[3::4]]))
+
     def test_writes_over_large_values(self) -> None:
-        quarter = KEYS // 4
-        with self.needing(0), contextlib.closing(Native(self.cluster)) as shell:
-            self.assertEqual(ask(self.redis, "DEL", *self.names[:quarter]), quarter)
-            self.assertEqual(ask(self.redis, "MSET", *(word for name in self.names[quarter:2 * quarter] for word in (name, "v"))), OK)
-            succeeds(self.http.transaction([{"op": "delete", "key": key} for key in self.keys[2 * quarter:3 * quarter]]))
-            succeeds(shell.ask_all([["set", key, "v"] for key in self.keys[3 * quarter:]]))
+        # Writes start a count of history, which reads far ahead in cold files. So the bytes can only be judged with a page cache.
+        with self.needing(0, is_cold=False):
+            self.overwrite(self.names[:KEYS // 2])
+        set_page_cache(self.cluster, is_cold=True)
+        self.overwrite(self.names[KEYS // 2:])
+        self.assertEqual(self.cluster.faults(), [])
 
 
 class FiveNodes(OneNode):

@@ -220,10 +220,13 @@ struct counter {
   std::int64_t unknown = 0;
 };
 
-// Calls `db` from many threads, closes it after `delay`, and returns what each adding thread was told.
-std::vector<counter> close_during_calls(kahuna::client::client& db, const std::string& name, milliseconds delay) {
+// Calls `db` from many threads, closes it after `delay`, and returns what each adding thread was told. With `awaits_success`,
+// the delay begins when an addition has succeeded.
+std::vector<counter> close_during_calls(kahuna::client::client& db, const std::string& name, milliseconds delay,
+                                        bool awaits_success) {
   std::vector<counter> counters(2 * adders.size());
   std::atomic<bool> is_closed{false};
+  std::atomic<bool> has_succeeded{false};
   std::vector<std::jthread> threads;
   for (std::size_t i = 0; i < counters.size(); ++i)
     threads.emplace_back([&, i] {
@@ -232,6 +235,7 @@ std::vector<counter> close_during_calls(kahuna::client::client& db, const std::s
       while (!is_closed) {
         const auto failed = adders.at(i % adders.size())(db, own.key);
         own.acknowledged += !failed;
+        if (!failed) has_succeeded = true;
         own.unknown += failed && kahuna::is_outcome_unknown(failed->code);
       }
     });
@@ -239,6 +243,7 @@ std::vector<counter> close_during_calls(kahuna::client::client& db, const std::s
     threads.emplace_back([&, i] {
       while (!is_closed) others.at(i % others.size())(db, name + "/other-" + std::to_string(i % others.size()));
     });
+  if (awaits_success) CAF_CHECK(eventually(std::chrono::seconds(120), [&] { return has_succeeded.load(); }));
   pause_briefly(delay);
   db.close();
   is_closed = true;
@@ -307,7 +312,7 @@ CAF_TEST(a client is closed while many threads call it) {
       sharing.connect(1);
     auto& db = separate ? *separate : *sharing.all.back();
     const auto name = "round-" + std::to_string(round);
-    for (const auto& told : close_during_calls(db, name, milliseconds(random() % 400))) {
+    for (const auto& told : close_during_calls(db, name, milliseconds(random() % 400), round < 2)) {
       const auto stored = reader->get({.key = told.key});
       CAF_REQUIRE(stored.has_value());
       const std::int64_t applied = stored->is_found ? std::stoll(std::string(stored->value.view())) : 0;
