@@ -25,7 +25,6 @@ from resp import OK, Connection, Error
 from timing import ASSERTS_TIMES
 
 KEYS = 200
-SMALL_KEYS = 10_000
 VALUE_BYTES = 1_000_000 if os.environ.get("KAHUNA_FULL") else 200_000
 # Of each replica, for the index, the filters, and the work in the background.
 SPARE_BYTES = MIB + 2 * VALUE_BYTES
@@ -55,13 +54,24 @@ def until_served(call: Callable[[], object]) -> None:
     wait_for("a write to succeed", call)
 
 
-def read_bytes_at_rest(cluster: Cluster) -> int:
+def read_bytes(cluster: Cluster) -> int:
+    """Leaves out the threads that compact and check files. The sum of a process includes the threads that have ended."""
+    total = sum(figure(node, "io", "rchar") for node in cluster.nodes)
+    for node in cluster.nodes:
+        for task in Path(f"/proc/{node.process.pid}/task").iterdir():
+            with contextlib.suppress(OSError):
+                if (task / "comm").read_text().startswith(("rocksdb:", "kahuna-node")):
+                    total -= figure(node, f"task/{task.name}/io", "rchar")
+    return total
+
+
+def read_bytes_at_rest(cluster: Cluster, looks: int = 5) -> int:
     """Waits until the nodes have stopped reading their files."""
     seen = [-MIB]
 
     def has_stopped() -> bool:
-        seen.append(sum(figure(node, "io", "rchar") for node in cluster.nodes))
-        return len(seen) > 5 and seen[-1] - seen[-5] < MIB // 8
+        seen.append(read_bytes(cluster))
+        return len(seen) > looks and seen[-1] - seen[-looks] < MIB // 8
 
     wait_for("the nodes to stop reading", has_stopped)
     return seen[-1]
@@ -77,13 +87,11 @@ def restart(cluster: Cluster) -> None:
         wait_for(f"{node.name} to be ready", node.is_ready)
 
 
-def set_page_cache(cluster: Cluster, is_cold: bool) -> None:
+def empty_page_cache(cluster: Cluster) -> None:
     for path in cluster.folder.glob("n*/data/*.sst"):
         with contextlib.suppress(FileNotFoundError), path.open("rb") as table:
             os.fsync(table.fileno())
             os.posix_fadvise(table.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-            while not is_cold and table.read(MIB):
-                pass
 
 
 class OneNode(unittest.TestCase):
@@ -101,24 +109,22 @@ class OneNode(unittest.TestCase):
         with Connection(cls.cluster.nodes[0].redis_port) as connection:
             for name in cls.names:
                 until_served(lambda name=name: ask(connection, "SET", name, os.urandom(VALUE_BYTES // 2).hex()) == OK)
-            # The count of history samples the first keys of each partition in the background. These make it read little.
-            for first in range(0, SMALL_KEYS, 1_000):
-                words = [word for number in range(first, first + 1_000) for word in (f"a{number}", "")]
-                until_served(lambda words=words: ask(connection, "MSET", *words) == OK)
         for number in range(KEYS // 4):
             until_served(lambda number=number: EtcdGrpc(cls.cluster).set(f"pods/{number}", os.urandom(VALUE_BYTES)).is_ok)
         restart(cls.cluster)
+        # Each replica counts its history once after a start.
+        read_bytes_at_rest(cls.cluster, looks=30)
 
     def setUp(self) -> None:
         self.redis = self.enterContext(Connection(self.cluster.nodes[0].redis_port))
         self.http = Http(self.cluster)
 
     @contextlib.contextmanager
-    def needing(self, values: int, is_cold: bool = True) -> Iterator[None]:
+    def needing(self, values: int) -> Iterator[None]:
         before = read_bytes_at_rest(self.cluster)
-        set_page_cache(self.cluster, is_cold)
+        empty_page_cache(self.cluster)
         yield
-        read = sum(figure(node, "io", "rchar") for node in self.cluster.nodes) - before
+        read = read_bytes(self.cluster) - before
         peak = max(figure(node, "status", "VmHWM") for node in self.cluster.nodes) >> 10
         print(f"{self.id()}: needs {values * VALUE_BYTES / MIB:.1f} MiB, has read {read / MIB:.1f} MiB; the peak so far is {peak} MiB")
         self.assertEqual(self.cluster.faults(), [])
@@ -136,7 +142,7 @@ class OneNode(unittest.TestCase):
             operations = [{"op": "exists", "key": key} for key in self.keys]
             succeeds(self.http.transaction(operations))
             begun = succeeds(self.http.transaction(operations, commit=False)).fields["transaction"]
-            succeeds(self.http.transaction([{"op": "set", "key": "other", "value": "v"}], transaction=begun))
+            succeeds(self.http.transaction([{"op": "delete", "key": "absent"}], transaction=begun))
             succeeds(self.http.script(" ".join(f"EXISTS '{key}'" for key in self.keys)))
             succeeds(OriginalRest(self.cluster).ask(m.original_exists_many(self.keys)))
 
@@ -155,7 +161,7 @@ class OneNode(unittest.TestCase):
                 reply = ask(connection, "MGET", *names)
                 return isinstance(reply, Error) or all(len(value) == VALUE_BYTES for value in reply)
 
-        set_page_cache(self.cluster, is_cold=True)
+        empty_page_cache(self.cluster)
         with ThreadPoolExecutor(64) as callers:
             self.assertTrue(all(callers.map(get, [self.names[at:at + 4] for at in range(KEYS)])))
         self.assertEqual(self.cluster.faults(), [])
@@ -183,7 +189,7 @@ class OneNode(unittest.TestCase):
     def test_walks_over_names(self) -> None:
         with self.needing(0):
             self.assertEqual(len(ask(self.redis, "KEYS", "page*")), KEYS)
-            self.assertEqual(ask(self.redis, "DBSIZE"), KEYS + SMALL_KEYS)
+            self.assertEqual(ask(self.redis, "DBSIZE"), KEYS)
 
     def test_a_list_of_values(self) -> None:
         with self.needing(KEYS):
@@ -200,20 +206,15 @@ class OneNode(unittest.TestCase):
         with self.needing(KEYS // 4):
             succeeds(EtcdGrpc(self.cluster).list("pods/"))
 
-    def overwrite(self, names: list[str]) -> None:
-        keys = [Redis.key_prefix + name for name in names]
-        self.assertEqual(ask(self.redis, "DEL", *names[0::4]), len(names) // 4)
-        self.assertEqual(ask(self.redis, "MSET", *(word for name in names[1::4] for word in (name, "v"))), OK)
-        succeeds(self.http.transaction([{"op": "delete", "key": key} for key in keys[2::4]]))
-        with contextlib.closing(Native(self.cluster)) as shell:
-            succeeds(shell.ask_all([["set", key, "v"] for key in keys[3::4]]))
-
     def test_writes_over_large_values(self) -> None:
-        # Writes start a count of history, which reads far ahead in cold files. So the bytes can only be judged with a page cache.
-        with self.needing(0, is_cold=False):
-            self.overwrite(self.names[:KEYS // 2])
-        set_page_cache(self.cluster, is_cold=True)
-        self.overwrite(self.names[KEYS // 2:])
+        """A change starts a count of history, which reads in the background. So `unit_partition` judges the reads of writes."""
+        empty_page_cache(self.cluster)
+        self.assertEqual(ask(self.redis, "DEL", *self.names[0::4]), KEYS // 4)
+        self.assertEqual(ask(self.redis, "MSET", *(word for name in self.names[1::4] for word in (name, "v"))), OK)
+        succeeds(self.http.transaction([{"op": "delete", "key": key} for key in self.keys[2::4]]))
+        with contextlib.closing(Native(self.cluster)) as shell:
+            succeeds(shell.ask_all([["set", key, "v"] for key in self.keys[3::4]]))
+        self.assertEqual(ask(self.redis, "MGET", *self.names), [None, b"v"] * (KEYS // 2))
         self.assertEqual(self.cluster.faults(), [])
 
 
