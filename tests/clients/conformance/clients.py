@@ -33,9 +33,14 @@ class Clients:
         self._driver = driver
         self._proxy = proxy
         self._dice = seed.dice("clients")
-        self.timeout_ms = self._dice.choice((1000, 2000))
+        self._timeout_ms = self._dice.choice((1000, 2000))
         self.has_mirror: bool = driver.abilities["has_mirror"]
         self.retries_after_close: bool = driver.abilities["retries_after_close"]
+
+    @property
+    def timeout_ms(self) -> int:
+        """For new clients and transactions."""
+        return self._timeout_ms * self._seed.slowness
 
     async def open(self) -> None:
         self.lasting, self._passing = await self._connect(), await self._connect()

@@ -13,6 +13,7 @@ from nodes import NODES, PATIENCE, Nodes
 
 LOAD_MIN = 2.0  # seconds
 AFTER_KILL_MIN = 0.5
+SLOWNESS_MAX = 8
 
 
 async def together(*work: Awaitable[Any]) -> list[Any]:
@@ -45,6 +46,7 @@ class Seed:
         self.successes: Counter[str] = Counter()
         self.quota: dict[str, int] = {}  # the successes without which the seed means nothing
         self.is_load_over = False
+        self.slowness = 1  # the factor of the calls' timeouts
         self._origin = time.monotonic_ns()
         self._last_value = 0
 
@@ -97,6 +99,8 @@ class Seed:
                 break
             if missing != missing_before:
                 missing_before, advanced = missing, time.monotonic()
+            # A machine may be so slow that no transaction ends within its timeout. Timeouts therefore double as the load goes on.
+            self.slowness = min(2 ** int((time.monotonic() - began) // (PATIENCE / 6)), SLOWNESS_MAX)
             if time.monotonic() > advanced + PATIENCE:
                 self.violations.append(f"nothing more succeeded for {PATIENCE:.0f} s: {missing or 'no node was killed'}")
             await asyncio.sleep(0.1)
