@@ -381,6 +381,13 @@ struct system_answer {
 struct group_ordered {
   node_id by;
   messages::group_order order;
+  std::vector<partition_id> guests{};  // that get these voters too; set by the cluster actor
+};
+
+// raft_peer → cluster: its log needs no ticks, or needs them again (core/replica/logs/log_exit.hpp).
+struct log_rests {
+  partition_id log;
+  bool is_resting = false;
 };
 
 // raft_peer → its partition → cluster, gateway → cluster: where a group stands, for the node that had asked.
@@ -662,7 +669,7 @@ class cluster_message : public std::variant<
     access_asked,                   // answers access_answered, once it is followed, if this node leads partition 0
     pace_seen,                      // has its replicas hand over, and take nothing, while the disk hangs
     peer_seen, zone_heard, disk_changed, compact_everything, everything_compacted, system_answer, group_reported, access_taken,
-    replicas_changed, hosting_settled, history_measured, hand_over_all, node_tick, stop> {
+    log_rests, replicas_changed, hosting_settled, history_measured, hand_over_all, node_tick, stop> {
   KAHUNA_VARIANT(cluster_message)
 };
 

@@ -123,6 +123,14 @@ std::optional<error> find_outdated(const link_state& state, const messages::welc
                                       std::to_string(written) + "; start there the release that the other nodes run"};
 }
 
+// Two nodes that differ in this would serve a partition from different logs.
+std::optional<error> find_objection(const link_state& state, const messages::welcome& said) {
+  if (said.map.is_formed_as_planned == state.settings.is_formed_as_planned) return find_outdated(state, said);
+  state.settings.on_other_formation(said.map);
+  return find_outdated(state, said).value_or(error{errc::unavailable, "it has formed the cluster with other logs than this node; "
+      "the node that has no data follows the other by itself, unless both have voted: then delete the directory of one"});
+}
+
 // --- sending ------------------------------------------------------------------------------------------------------
 
 void take_lost(self_pointer self, const messages::connection_loss& loss) {
@@ -245,9 +253,9 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
   };
   // This one was replaced, or moved. The map, where it is not known here yet, comes with the welcome.
   events.other_met = [self](const messages::welcome& said) {
-    if (!find_outdated(self->state, said)) post(self, self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
+    if (!find_objection(self->state, said)) post(self, self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
   };
-  events.objection = [self](const messages::welcome& said) { return find_outdated(self->state, said); };
+  events.objection = [self](const messages::welcome& said) { return find_objection(self->state, said); };
   events.known = [self] { return introduce(self->state); };
   events.met = [self](node_id teller, const std::vector<routing::acquaintance>& told, const messages::dial_check& attempt) {
     return meet(self, teller, told, attempt);

@@ -577,8 +577,6 @@ result<node_options> parse_temporary(const settings& given) {
     if (address.host != "127.0.0.1" && address.host != "::1")
       return wrong("--temporary listens only on loopback, not on " + address.text() + "; give 127.0.0.1 or [::1], or leave the address out");
   options->is_temporary = true;
-  // The partitions would change their logs in the first seconds, which can abort a test's transaction.
-  if (!given.contains("logs")) options->shares_log = false;
   if (options->disk_reserve_bytes == 0) options->disk_reserve_bytes = routing::temporary_reserve;
   if (!given.contains("listen")) options->listen.port = 0;
   if (!given.contains("http")) options->http->port = 0;

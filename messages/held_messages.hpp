@@ -1,7 +1,8 @@
 // What of a node's messages to another one waits for its turn, so that what is small passes what is large. Pure.
 //
 // Large are appends and snapshot pieces from 64 KiB on: they wait while much is on its way already. Entries and pieces of one partition keep
-// their order, because a follower takes a gap for a lost message; heartbeats, votes and acknowledgements pass everything.
+// their order, because a follower takes a gap for a lost message. So does the question whether they have arrived. Heartbeats, votes and
+// acknowledgements pass everything.
 //
 // Where the other node puts frames together that come in parts, everything from 512 KiB on goes so, one after the other: also requests that
 // are passed on, and their answers.
@@ -51,8 +52,16 @@ class held_messages {
   void hold_large(std::vector<Item>& collected);
   void hold(held_item item);
 
+  bool is_in_order(const peer_envelope& envelope) const;
+
+  // The messages of a partition that wait, or are being sent.
+  struct held_of_partition {
+    std::size_t count = 0;
+    std::optional<log_index> last_entry{};
+  };
+
   std::deque<held_item> held_;
-  std::map<partition_id, std::size_t> held_of_;  // how many messages of a partition wait, or are being sent
+  std::map<partition_id, held_of_partition> held_of_;
   std::optional<partition_id> being_sent_;
   std::size_t bytes_ = 0;  // of those that wait
   std::size_t reply_bytes_ = 0;  // of the answers among them

@@ -8,6 +8,7 @@
 #include "core/routing/membership/formation.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
+#include "node/startup/formation_way.hpp"
 #include "node/startup/second_cluster.hpp"
 
 namespace kahuna::node {
@@ -152,6 +153,12 @@ actors::link_handle running_node::implementation::spawn_link(const routing::memb
   settings.acquaintances = acquaintances;
   settings.log_writer = log_writer;
   settings.confirmer = confirmer;
+  settings.is_formed_as_planned = member.newest.is_formed_as_planned;
+  settings.on_other_formation = [this, name = peer.name](const routing::partition_map& other) {
+    if (!may_form_otherwise || !replica::adopts_formation(member.newest, other)) return;
+    events->write(severity::info, "starting again", {{"reason", name + " forms the cluster with other logs than this node"}});
+    restart_to_form_like(other);
+  };
   return caf::actor_cast<actors::link_handle>(system.middleman().spawn_broker(actors::link_actor, settings, gateway, cluster));
 }
 
@@ -171,8 +178,8 @@ void running_node::implementation::wire() {
   settings->map = member.newest;
   settings->data = directory->data();
   settings->hosted = std::move(hosted);
-  settings->open = [this](partition_id id) {
-    auto opened = open_replica(id, {});
+  settings->open = [this](partition_id id, const routing::partition_map& map) {
+    auto opened = open_replica(id, replica::beginning_of_added(map, member.self, id));
     if (const auto* failure = std::get_if<start_failure>(&opened))
       actors::die(static_cast<actors::fatal_status>(failure->exit_status), failure->message);
     return std::move(std::get<actors::hosted_replica>(opened));
@@ -181,6 +188,7 @@ void running_node::implementation::wire() {
     if (const auto failure = directory->remember(newest))
       actors::die(failure->is_out_of_room ? actors::fatal_status::out_of_room : actors::fatal_status::failed,
                   "the partition map could not be written, so the node stops: " + failure->message);
+    may_form_otherwise = false;
     // Raised only once the map is on disk.
     if (newest.level > level.get())
       events->write(severity::info, "format level raised", {{"level", std::to_string(newest.level)}});

@@ -25,7 +25,7 @@ void running_node::implementation::stop_actors() {
   http.reset();
   pace.tell(nullptr);
   checker.stop();
-  reading->stop();
+  if (reading != nullptr) reading->stop();
   if (gateway) actors::post(gateway, actors::stop{});
   if (cluster) actors::post(cluster, actors::stop{});
   // Before wire(), nothing else stops these actors.

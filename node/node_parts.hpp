@@ -48,6 +48,7 @@
 #include "core/replica/automatic_rejoin.hpp"
 #include "messages/connection/broker_system.hpp"
 #include "messages/wall_clock.hpp"
+#include "core/replica/beginning.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
 #include "node/monitoring/file_checker.hpp"
 #include "node/monitoring/node_door.hpp"
@@ -126,7 +127,7 @@ struct running_node::implementation {
   void spawn_disk_actors();
   void on_room(const actors::disk_reading& now);
   actors::link_handle spawn_link(const routing::member& peer);
-  std::variant<actors::hosted_replica, start_failure> open_replica(partition_id id, raft::configuration founders);
+  std::variant<actors::hosted_replica, start_failure> open_replica(partition_id id, const replica::beginning& first);
   std::optional<start_failure> open_replicas();
   void wire();
   std::optional<actors::node_status> status();
@@ -165,8 +166,8 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
   std::shared_ptr<kv::node_cache> cache;
-  std::shared_ptr<actors::reading_threads> reading =
-      std::make_shared<actors::reading_threads>();  // until the memory is divided
+  std::shared_ptr<actors::reading_threads> reading;  // nullptr until the memory is divided
+  std::atomic<bool> may_form_otherwise{false};       // this founder has neither voted before its start, nor got a map since
   std::shared_ptr<kv::time_budget> network_time;    // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;

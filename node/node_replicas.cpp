@@ -37,9 +37,9 @@ persistence::write_behind_limits gathering_of(const config::memory_plan& memory,
 
 }  // namespace
 
-// Also called by the replica_host for new replicas. `founders`: empty if the group's members must be learned first.
+// Also called by the replica_host for new replicas.
 std::variant<actors::hosted_replica, start_failure> running_node::implementation::open_replica(partition_id id,
-                                                                                               raft::configuration founders) {
+                                                                                               const replica::beginning& first) {
   const auto fatal = [this](const error& e) {
     const auto told = begin_anew_if_damaged(options, e);
     actors::die(actors::status_of(told), told.message);
@@ -48,12 +48,13 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   actors::hosted_replica opened;
   auto store = persistence::data_store::open(directory->data(), id, fatal, gathering_of(memory, partitions));
   if (!store) return failure_of(persistence::damage_at(options.data_dir + "/data", store.error()));
+  (*store)->write_at(level);
+  if (const auto start = first.start_of_store((*store)->applied_index())) (*store)->continue_after(*start);
   const bool is_left = replica::is_shared_epoch(replica::epoch_of((*store)->applied_index()));
   auto found = is_left ? directory->log()->load_without_partition(id)
                        : directory->log()->load(id, (*store)->applied_index(), (*store)->snapshot());
   if (!found) return failure_of(persistence::damage_at(options.data_dir + "/log", found.error()));
   opened.store = std::move(*store);
-  opened.store->write_at(level);
   opened.store->limit_index(persistence::index_limits_of(partitions));
   // The partitions hear of a lack of room only once merging has not ended it. Until then a snapshot waits, or it could use up
   // the whole reserve.
@@ -67,8 +68,8 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   actors::partition_settings settings;
   settings.raft.partition = id;
   settings.raft.self = member.self;
-  settings.raft.voters = std::move(founders);
-  settings.raft.options = raft_options_of(options, id, partitions, budget, memory.log_cache);
+  settings.raft.voters = first.founders;
+  settings.raft.options = first.applied_to(raft_options_of(options, id, partitions, budget, memory.log_cache));
   settings.raft.found = *found;
   settings.raft.log = opened.reader.get();
   settings.raft.seed = random_number();
@@ -130,24 +131,27 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
 
 // Opens the recorded replicas or, without records, those with which the cluster was formed.
 std::optional<start_failure> running_node::implementation::open_replicas() {
+  const replica::founding founding(member.formed, member.newest.is_formed_as_planned);
   for (std::uint32_t number = 0; number < member.newest.partitions; ++number) {
     const partition_id id{number};
     const auto recorded = directory->log()->is_hosted(id);
     if (!recorded) return failure_of(persistence::damage_at(options.data_dir + "/log", recorded.error()));
-    const auto& founders = member.formed.placements[number].voters;
-    const bool is_founder =
-        member.is_founder && !*recorded && std::binary_search(founders.begin(), founders.end(), member.self);
-    if (!is_founder && !recorded->value_or(false)) {
+    const auto founded = member.is_founder && !*recorded ? founding.of(member.self, id) : std::nullopt;
+    if (!founded && !recorded->value_or(false)) {
       // The remains of a dropped replica.
       if (recorded->has_value())
         if (const auto failure = persistence::data_store::clear(*directory->data(), id))
           return start_failure{static_cast<int>(actors::status_of(*failure)), options.data_dir + "/data: " + failure->message};
       continue;
     }
-    auto opened = open_replica(id, is_founder ? raft::configuration{founders, {}, {}} : raft::configuration{});
+    auto opened = open_replica(id, founded ? *founded : replica::beginning_of_added(member.newest, member.self, id));
     if (auto* failure = std::get_if<start_failure>(&opened)) return std::move(*failure);
     hosted.emplace(id, std::move(std::get<actors::hosted_replica>(opened)));
   }
+  // A rescue learns only from the stores that the guests have begun in their hosts' logs.
+  if (may_form_otherwise && member.newest.is_formed_as_planned)
+    if (const auto failure = directory->data()->flush())
+      return start_failure{static_cast<int>(actors::status_of(*failure)), options.data_dir + "/data: " + failure->message};
   return std::nullopt;
 }
 

@@ -45,6 +45,9 @@ raft::raft_options raft_options_of(const config::node_options& options, partitio
   // Tolerates monotonic clocks whose speeds differ by a factor of up to 1.25. chrony changes the speed by at most a twelfth:
   // 13/12 to 11/12 is 1.18.
   raft.lease_drift_bound = raft.election_timeout / 5;
+  // A link has about 1.5 MB on its way before a heartbeat, which takes this long at 50 kB/s.
+  raft.silence_max = std::chrono::seconds(30);
+  raft.reconnection_max = std::chrono::seconds(5);
   raft.held_up_min = raft.election_timeout / 2;
   raft.reads = options.read_mode == config::read_mode::lease ? raft::read_mode::lease : raft::read_mode::read_index;
   return raft;

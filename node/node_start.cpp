@@ -9,6 +9,7 @@
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
 #include "node/recovery/damaged_data.hpp"
+#include "node/startup/formation_way.hpp"
 #include "node/startup/peer_probe.hpp"
 #include "node/startup/second_cluster.hpp"
 
@@ -49,6 +50,8 @@ std::optional<start_failure> running_node::implementation::start() {
     if (const auto* wrong = std::get_if<persistence::open_failure>(&given_up)) return failure_of(*wrong);
     if (std::get<bool>(given_up)) found.reset();
   }
+  if (found)
+    if (const auto wrong = form_as_restarted(options.data_dir, *found, end_by)) return failure_of(*wrong);
   if (found)
     if (auto refusal = why_claimed(options.data_dir)) return start_failure{2, std::move(*refusal)};
   auto rejoined = rejoin_if_noted(options, found, choice, *events);
@@ -189,13 +192,10 @@ std::optional<start_failure> running_node::implementation::open_data() {
   if (!met) return failure_of(persistence::damage_at(options.data_dir + "/log", met.error()));
   acquaintances->restore(*met);
   // Before the first link: if a node introduced itself without saying that it waits, it would count as one that has voted.
-  bool has_voted = false;
-  for (std::uint32_t number = 0; number < member.newest.partitions && !has_voted; ++number) {
-    const auto voted = directory->log()->has_voted(partition_id{number});
-    if (!voted) return failure_of(persistence::damage_at(options.data_dir + "/log", voted.error()));
-    has_voted = *voted;
-  }
-  if (member.is_founder && !has_voted && !options.first_start) acquaintances->wait_for_others();
+  const auto has_voted = directory->has_voted();
+  if (!has_voted) return failure_of(persistence::damage_at(options.data_dir + "/log", has_voted.error()));
+  may_form_otherwise = member.is_founder && !*has_voted;
+  if (member.is_founder && !*has_voted && !options.first_start) acquaintances->wait_for_others();
   directory->log()->write_at(level);
   begin_checking_files();
   spawn_disk_actors();

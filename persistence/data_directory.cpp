@@ -325,15 +325,32 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   return opened;
 }
 
-open_result<bool> data_directory::give_up_unused(const std::string& path, const identity& found, fatal_handler fatal) {
+result<bool> data_directory::has_voted() const {
+  for (std::uint32_t number = 0; number < identity_.map.partitions; ++number)
+    if (auto voted = log_->has_voted(partition_id{number}); !voted || *voted) return voted;
+  return false;
+}
+
+open_result<bool> data_directory::form_anew(const std::string& path, const identity& found, const routing::partition_map& first, fatal_handler fatal) {
   auto opened = open(path, found, std::move(fatal));
   if (auto* wrong = std::get_if<open_failure>(&opened)) return std::move(*wrong);
   const auto& directory = std::get<std::unique_ptr<data_directory>>(opened);
-  for (std::uint32_t number = 0; number < found.map.partitions; ++number) {
-    const auto has_voted = directory->log()->has_voted(partition_id{number});
-    if (!has_voted) return failure_of(has_voted.error(), path + "/log");
-    if (*has_voted) return false;
-  }
+  const auto has_voted = directory->has_voted();
+  if (!has_voted) return failure_of(has_voted.error(), path + "/log");
+  if (*has_voted) return false;
+  for (std::uint32_t number = 0; number < found.map.partitions; ++number)
+    if (const auto failure = data_store::clear(*directory->data_, partition_id{number})) return failure_of(*failure, path + "/data");
+  if (const auto failure = directory->data_->flush()) return failure_of(*failure, path + "/data");
+  if (auto wrong = directory->remember(first)) return std::move(*wrong);
+  return true;
+}
+
+open_result<bool> data_directory::give_up_unused(const std::string& path, const identity& found, fatal_handler fatal) {
+  auto opened = open(path, found, std::move(fatal));
+  if (auto* wrong = std::get_if<open_failure>(&opened)) return std::move(*wrong);
+  const auto has_voted = std::get<std::unique_ptr<data_directory>>(opened)->has_voted();
+  if (!has_voted) return failure_of(has_voted.error(), path + "/log");
+  if (*has_voted) return false;
   auto id = found;
   id.is_complete = false;
   if (auto wrong = write_identity(path, id)) return std::move(*wrong);

@@ -111,6 +111,10 @@ class data_directory {
 
   // Gives up a directory whose node never voted, so that inspect() finds nothing. Returns whether it did.
   static open_result<bool> give_up_unused(const std::string& path, const identity& found, fatal_handler fatal);
+  // Gives a founder that never voted another first map, and clears its partitions. Returns whether it did.
+  static open_result<bool> form_anew(const std::string& path, const identity& found, const routing::partition_map& first, fatal_handler fatal);
+  // Whether a replica of this node has ever voted or followed a leader.
+  result<bool> has_voted() const;
 
   // Keeps the newest map for the next start; durable when it returns.
   std::optional<open_failure> remember(const routing::partition_map& newest);

@@ -40,8 +40,7 @@ void on_tick(self_pointer self) {
   auto& members = *state.members;
   const auto& wiring = members.wiring();
   post_to_self<cluster_message>(self, node_tick{}, state.settings.tick_interval);
-  if (takes_part(state))
-    for (const auto& [partition, peer] : wiring.raft_peers) post(self, peer, node_tick{});
+  if (takes_part(state)) members.tick_logs();
   members.send_to_all(node_tick{});
   post(self, wiring.gateway, node_tick{});
   if (wiring.confirmer) post(self, wiring.confirmer, node_tick{});
@@ -212,6 +211,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
       [=](const access_taken& taken) { self->state.access->on_version_followed(taken); },
       [=](access_asked& asked) { self->state.access->on_command(asked); },
       [=](const replicas_changed& news) { self->state.members->on_replicas(news); },
+      [=](const log_rests& news) { self->state.members->on_rest(news); },
       [=](const hosting_settled& news) { self->state.members->on_settled(news); },
       [=](const pace_seen& seen) { self->state.pace->take(seen); },
       [=](const hand_over_all&) { self->state.leaders->hand_over_all(); },

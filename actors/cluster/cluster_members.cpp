@@ -11,6 +11,7 @@
 #include "actors/fatal.hpp"
 #include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
+#include "core/routing/shared_logs.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
@@ -151,9 +152,11 @@ void cluster_members::on_system_answer(system_answer& answered) {
   if (*news) std::visit([this](auto& told) { this->step(std::move(told)); }, **news);
 }
 
-// An order that is older than the map is of one who led partition 0 once: what it wants may have been taken back, and be dropped.
+// An order that is older than the map is of one who led partition 0 once: what it wants may have been taken back, and be dropped. A newer
+// one is repeated, and by then its map has come, which names the guests.
 void cluster_members::on_group_order(group_ordered& ordered) {
-  if (ordered.order.version < map_.version) return;
+  if (ordered.order.version != map_.version || ordered.order.partition.value >= map_.partitions) return;
+  ordered.guests = routing::moving_guests_of(map_, ordered.order.partition);
   if (const auto held = wiring_.partitions.find(ordered.order.partition); held != wiring_.partitions.end())
     post(self_, held->second, std::move(ordered));
 }
@@ -188,7 +191,10 @@ void cluster_members::on_replicas(const replicas_changed& news) {
   std::map<partition_id, raft_peer_handle> made;
   for (const auto& [partition, peer] : news.raft_peers)
     if (!wiring_.raft_peers.contains(partition)) made[partition] = peer;
-  for (const auto& [partition, peer] : made) post(self_, peer, links_changed{wiring_.links});
+  for (const auto& [partition, peer] : made) {
+    post(self_, peer, links_changed{wiring_.links});
+    resting_.erase(partition);
+  }
   state.pace->tell_storage(made);
   for (const auto& [partition, peer] : wiring_.raft_peers)
     if (!news.raft_peers.contains(partition)) state.leaders->forget_own(partition);
@@ -204,6 +210,18 @@ void cluster_members::on_settled(const hosting_settled& news) {
   settled_version_ = news.version;
   step(routing::replicas_settled{self_->state.settings.self, news.version});
   tell_version();
+}
+
+void cluster_members::on_rest(const log_rests& news) {
+  if (news.is_resting)
+    resting_.insert(news.log);
+  else
+    resting_.erase(news.log);
+}
+
+void cluster_members::tick_logs() const {
+  for (const auto& [log, peer] : wiring_.raft_peers)
+    if (!resting_.contains(log)) post(self_, peer, node_tick{});
 }
 
 void cluster_members::keep_links() {

@@ -101,6 +101,8 @@ class cluster_members {
   void on_command(membership_asked& asked);
   void on_replicas(const replicas_changed& news);
   void on_settled(const hosting_settled& news);
+  void on_rest(const log_rests& news);
+  void tick_logs() const;
   void tell_reachable();
   // Tells all other nodes the version known here, and the one by which the replicas here are settled.
   void tell_version();
@@ -125,6 +127,7 @@ class cluster_members {
   std::uint64_t last_token_ = 0;
   std::map<std::uint64_t, membership_asked> commands_;  // under way, by the core's tokens
   std::map<node_id, std::string> linked_;               // the address of each link
+  std::set<partition_id> resting_;                      // logs that get no ticks
 };
 
 // The record of users and rights. Where this node leads partition 0, changes it.

@@ -79,7 +79,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
       !routing::is_same_endpoint(map.members.front().address, said))
     verdict = {false, "the cluster's map does not say yet that this node is at " + said};
   // The stores get the map's level only once the map is on disk.
-  const auto level = std::min(map.level, state.settings.level->get());
+  const bool lacks_first_map = map.is_formed_as_planned && state.settings.level->formed_at_ms() == 0;
+  const auto level = lacks_first_map ? format_level_first : std::min(map.level, state.settings.level->get());
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
   if (verdict.is_ready && waits_for_level_.holds(state.settings.is_forming, level, has_heard_all_, now_of(*self_)))
     verdict = {false, level == format_level_first ? "the new cluster does not have its format level yet"

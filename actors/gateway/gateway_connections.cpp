@@ -18,6 +18,7 @@ constexpr std::size_t plain_addresses_max = 1024;
 constexpr std::size_t plain_named_max = 10;
 // A client that leaves less unread holds no memory worth its connection.
 constexpr std::size_t stalled_bytes_min = 256 << 10;
+constexpr std::chrono::milliseconds progress_interval{500};  // as often as a node pings
 constexpr duration plain_telling_interval = std::chrono::minutes(1);
 
 // IPv6 sockets show IPv4 addresses as ::ffff:10.0.0.1.
@@ -176,6 +177,12 @@ void gateway_connections::close_overdue(instant now) {
   for (const auto& [number, connection] : connections_) {
     if (std::exchange(connection->has_read, false) || connection->unread_bytes < stalled_bytes_min || !connection->is_client())
       connection->read_at = now;
+    // Behind a slow link, a node's pings wait for its data. It would take the connection for silent, and send everything again.
+    if (connection->is_node() && connection->frame_began_at != instant{} &&
+        connection->heard_at > connection->progress_told_at + progress_interval) {
+      connection->progress_told_at = now;
+      send(*connection, messages::frame_kind::pong, messages::pong{});
+    }
     if (connection->is_handshaking() && now > connection->opened_at + settings_.handshake_timeout)
       overdue.emplace_back(connection->number, "no hello in time");
     else if (connection->frame_began_at != instant{} && now > connection->frame_began_at + settings_.frame_timeout)

@@ -82,6 +82,7 @@ struct gateway_connection {
   bool has_read = false;
   instant heard_at;
   instant frame_began_at{};          // while a frame is half received
+  instant progress_told_at{};        // of a node: when it was last told that such a frame is arriving
   std::uint64_t large_frame = 0;     // its number if it comes in parts, else 0
   std::uint64_t map_version = 0;     // of the last partition map sent
   bool has_rules = false;            // that map had rules of history

@@ -252,8 +252,8 @@ void change_log(self_pointer self, const replica::log_move& move) {
     if (const auto host = other_log_of(self, move.partition)) post(self, host, log_move_ordered{move});
     return;
   }
-  // An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
-  if (raft_state_of(state).members.voters != move.members.voters) return;
+  // An older partition map may name former voters, or those that are being replaced.
+  if (const auto members = raft_state_of(state).members; members.voters != move.members.voters || move.version < members.change_id) return;
   honour(self, state.driver->begin_to_return(move.partition, move.members, state.settings.clock->now(), now));
 }
 
@@ -373,10 +373,11 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       },
       [=](const log_move_ordered& ordered) { change_log(self, ordered.move); },
       [=](group_ordered& ordered) {
-        if (self->state.driver->is_alone_at_home()) post(self, self->state.raft_peer, std::move(ordered));
+        if (self->state.driver->prepare_to_change_voters(ordered.guests)) post(self, self->state.raft_peer, std::move(ordered));
+        settle(self);
       },
       [=](group_reported& reported) {
-        if (self->state.driver->is_alone_at_home()) post(self, self->state.cluster, std::move(reported));
+        if (self->state.driver->leads_at_home()) post(self, self->state.cluster, std::move(reported));
       },
       [=](system_operation& asked) {
         take_system_operation(self, asked);

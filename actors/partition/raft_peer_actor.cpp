@@ -22,12 +22,19 @@ void look_at_exit(self_pointer self) {
     post(self, state.partition, raft_events{.stays = true});
 }
 
+void tell_rest(self_pointer self, bool is_resting) {
+  self->state.is_resting = is_resting;
+  post(self, self->state.cluster, log_rests{self->state.settings.partition, is_resting});
+}
+
 void step(self_pointer self, raft::raft_input input) {
   auto& state = self->state;
   if (state.is_out_of_service) return;
-  state.exit.note_input(input);
-  state.core->step(std::move(input), now_of(*self));
+  const auto now = now_of(*self);
+  state.exit.note_input(input, now);
+  state.core->step(std::move(input), now);
   look_at_exit(self);
+  if (state.is_resting && !state.exit.rests(*state.core, now)) tell_rest(self, false);
 }
 
 void receive(self_pointer self, raft::receive received) {
@@ -57,7 +64,7 @@ void honour(self_pointer self, raft::ready ready) {
   for (auto& [peer, bodies] : outputs.messages)
     if (const auto link = state.links.find(peer); link != state.links.end())
       post(self, link->second, peer_output{partition, std::move(bodies)});
-  if (const auto ended = state.exit.note_committed(outputs.events.committed)) state.core->step(*ended, now_of(*self));
+  if (const auto ended = state.exit.note_committed(outputs.events.committed, now_of(*self))) state.core->step(*ended, now_of(*self));
   // The leader of a partition that has left is that of the shared log.
   if (outputs.leader && !state.exit.is_left()) post(self, state.cluster, leaders_changed{{*outputs.leader}});
   if (!outputs.events.is_empty()) post(self, state.partition, std::move(outputs.events));
@@ -109,7 +116,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
   state.core = std::make_unique<raft::raft_core>(settings.self, settings.voters, settings.options, settings.found,
                                                  *settings.log, prng(settings.seed), now_of(*self));
   state.orders = std::make_unique<replica::voter_changes>(settings.partition);
-  state.exit = replica::log_exit(settings.is_left);
+  state.exit = replica::log_exit(settings.is_left, settings.options.election_timeout);
   state.settings = std::move(settings);
   state.partition = std::move(partition);
   state.log_writer = std::move(log_writer);
@@ -119,6 +126,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
   return {on_each<raft_peer_message>(
       [=](partition_outputs& outputs) {
         if (outputs.is_out_of_service) self->state.is_out_of_service = true;
+        if (outputs.has_left) self->state.exit.note_left();
         const auto leaves = outputs.leaves;
         const auto term = outputs.proposal_term;
         replica::pass_on(std::move(outputs), [=](raft::raft_input input) { step(self, std::move(input)); });
@@ -156,6 +164,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
       [=](const links_changed& news) { self->state.links = news.links; },
       [=](const node_tick&) {
         self->state.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
+        if (self->state.exit.rests(*self->state.core, now_of(*self))) return tell_rest(self, true);
         step(self, raft::tick{});
         if (is_election_near(self)) tick_at_election_deadline(self);
         settle(self);

@@ -49,6 +49,7 @@ struct raft_peer_state {
   std::unique_ptr<replica::voter_changes> orders;
   replica::log_exit exit;
   instant extra_tick_at{};  // the last election deadline for which a tick was ordered
+  bool is_resting = false;  // as the cluster actor was told
   bool is_drain_sent = false;
   bool is_out_of_service = false;  // silent: the others elect among themselves
 };

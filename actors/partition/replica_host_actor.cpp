@@ -101,7 +101,7 @@ void take_recorded(self_pointer self, const replica_recorded& done) {
   state.hosting->take_recorded(done.partition, done.is_hosted);
   if (state.is_stopping) return;
   if (done.is_hosted) {
-    auto opened = state.settings.open(done.partition);
+    auto opened = state.settings.open(done.partition, state.hosting->map());
     post(self, opened.raft_peer, links_changed{state.links});
     state.hosted.emplace(done.partition, std::move(opened));
     watch(self, done.partition);

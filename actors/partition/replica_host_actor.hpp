@@ -28,7 +28,7 @@ struct replica_host_settings {
   std::shared_ptr<persistence::ordered_store> data;
   std::map<partition_id, hosted_replica> hosted;  // at the start
   // Opens and spawns an empty one; ends the process where it can't. Whom it talks to on other nodes is told later.
-  std::function<hosted_replica(partition_id)> open;
+  std::function<hosted_replica(partition_id, const routing::partition_map&)> open;
   // Keeps the map for the next start, durably; ends the process where it can't.
   std::function<void(const routing::partition_map&)> remember;
   event_log* events = nullptr;  // outlives the actor

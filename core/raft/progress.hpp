@@ -28,7 +28,8 @@ struct snapshot_sending {
   bool has_last = false;            // whether the last of them is the last of all
   std::optional<std::uint64_t> sent_again;  // what was acknowledged when the window was last sent again
   instant advanced_at{};            // the last sign that it goes on, or attempt to make it
-  std::uint32_t stalls = 0;         // attempts since the last sign
+  bool is_asked = false;            // since then, whether the pieces have arrived
+  std::uint32_t stalls = 0;         // answers since the last sign which say that they have not
 };
 
 struct progress {
@@ -46,6 +47,9 @@ struct progress {
   std::uint64_t round_before = 0;
   instant heard_at{};     // the last answer of any kind in this term
   instant advanced_at{};  // the last time that match_index rose, or the pipeline was empty
+  duration silence_max{};  // for which it still counts as catching up; see raft_options
+  bool is_question_due = false;   // whether the entries under way have arrived
+  std::size_t snapshot_bytes = 0;  // that it has stored of its last snapshot, until it has caught up
 
   struct in_flight {
     log_index last;
@@ -67,7 +71,7 @@ struct progress {
   void become_probe(log_index next) {
     sending = mode::probe;
     next_index = next;
-    is_probe_under_way = false;
+    is_probe_under_way = is_question_due = false;
     window.clear();
     window_bytes = 0;
   }

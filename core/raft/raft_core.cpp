@@ -64,6 +64,7 @@ void raft_core::step(raft_input input, instant now) {
                  [&](const snapshot_opened& opened) { take_snapshot_opened(opened); },
                  [&](snapshot_read& piece) { take_snapshot_read(piece); },
                  [&](const snapshot_stored& stored) { take_snapshot_stored(stored); },
+                 [&](const snapshot_dropped& dropped) { on_snapshot_dropped(dropped); },
                  [&](const snapshot_installed& installed) { take_snapshot_installed(installed); },
                  [&](const connection_lost& lost) { take_connection_lost(lost.peer); },
                  [&](const transfer_leadership& transfer) { take_transfer(transfer); },
@@ -84,6 +85,9 @@ void raft_core::take_tick() {
   const auto pause = now_ - std::exchange(ticked_at_, now_);
   was_held_up_ = options_.held_up_min != duration{} && pause >= options_.held_up_min && !was_held_up_;
   if (was_held_up_) KAHUNA_SOMETIMES("raft.held_up_itself");
+  // A founder gets its first tick when enough others know it.
+  if (!std::exchange(has_ticked_, true) && options_.first_leader != no_node && state_.term == term_id{})
+    begin_anew(options_.first_leader == self_ ? campaign_turn::first : campaign_turn::last, members().voters);
   if (std::holds_alternative<leader_state>(role_))
     on_leader_tick(was_held_up_);
   else if (!was_held_up_)
@@ -158,6 +162,7 @@ void raft_core::take_flushed(const flushed& safe) {
   KAHUNA_CHECK(safe.upto <= applied_index_, safe.upto, applied_index_);
   flushed_index_ = std::max(flushed_index_, safe.upto);
   carried_partitions_ = safe.partitions;
+  has_room_ = safe.has_room;
   shorten_log();
 }
 
@@ -196,7 +201,7 @@ bool raft_core::has_ready() const {
     const auto& follower = entry.second;
     if (follower.sending == progress::mode::snapshot) return false;
     if (follower.sending == progress::mode::probe) return !follower.is_probe_under_way;
-    return has_entries_for(follower);
+    return has_entries_for(follower) || follower.is_question_due;
   });
 }
 

@@ -44,9 +44,13 @@ struct raft_options {
   std::size_t append_bytes_max = 1 << 20;            // entries of one append_request, unless one alone is larger
   std::size_t inflight_appends_max = 64;             // unacknowledged append_requests with entries, per follower
   std::size_t inflight_bytes_max = 8 << 20;          // bytes of entries in them, per follower
-  // The slowest network that is expected. Entries under way are sent again when none of them was acknowledged for an election timeout and
-  // the time that they take at this rate.
+  // A leader asks whether entries under way have arrived when none of them was acknowledged for an election timeout and the time that
+  // they take at this rate.
   std::size_t bytes_per_ms_min = 4 << 10;
+  // Behind a slow link, heartbeats wait for the data before them. So a follower keeps its snapshot and its entries during this much
+  // silence, or during `reconnection_max` if its connection has broken. Neither counts as less than an election timeout.
+  duration silence_max{};
+  duration reconnection_max{};
   // A tick that comes so long after the one before it shows that this replica was held up itself, and has not read yet what others have
   // sent: it concludes nothing from their silence before the next tick. 0: never.
   duration held_up_min{};
@@ -61,6 +65,9 @@ struct raft_options {
   // answer. For each partition that the log carries.
   std::size_t log_bytes_kept = 4 << 20;
   std::size_t log_bytes_max = 16 << 20;
+  node_id first_leader{};  // campaigns before the others in a group that has had no election
+  // While its log is empty, this replica refuses entries. They do not hold the state that other partitions have brought to the log.
+  bool begins_with_snapshot = false;
 
   // A leader pauses after this time without answers. Its followers remind it a little later, when they have missed a heartbeat.
   duration pause_after() const { return heartbeat_interval * 5 / 4; }
@@ -223,6 +230,8 @@ class raft_core {
   void publish_configuration(ready& out);
   void take_change(change_configuration& input);
   bool is_heard(const progress& follower) const;
+  bool is_reached(const progress& follower) const { return is_heard(follower) || now_ - follower.heard_at <= follower.silence_max; }
+  void note_answer(progress& follower) const;
   void keep_followers();
   bool has_caught_up(progress& follower);
   void append_configuration(configuration members);
@@ -282,7 +291,7 @@ class raft_core {
   void pause_if_unanswered();
   void give_up_silent(node_id node, progress& follower);
   void take_lost_follower(node_id peer);
-  // The time after which so many bytes under way to a follower count as lost.
+  // The time after which so many bytes under way to a follower are overdue.
   duration patience_for(std::size_t bytes) const {
     return options_.election_timeout + std::chrono::milliseconds(bytes / options_.bytes_per_ms_min);
   }
@@ -308,8 +317,10 @@ class raft_core {
   void on_snapshot_tick(node_id peer, progress& follower);
   void take_snapshot_request(node_id peer, const install_snapshot_request& request, duration leader_timeout);
   void take_snapshot_stored(const snapshot_stored& input);
+  void on_snapshot_dropped(const snapshot_dropped& input);
+  bool awaits_first_snapshot() const { return options_.begins_with_snapshot && log_.last_index() == log_index{}; }
   void take_snapshot_installed(const snapshot_installed& input);
-  void begin_anew(const snapshot_installed& input);
+  void begin_anew(campaign_turn own_turn, const std::vector<node_id>& voters);
   void acknowledge_state(node_id leader, log_index upto);
 
   // --- raft_read.cpp
@@ -339,6 +350,7 @@ class raft_core {
   log_index flushed_index_;
   log_index epoch_ended_at_;
   std::size_t carried_partitions_ = 1;  // at the last flush
+  bool has_room_ = true;                // likewise
   std::deque<std::pair<log_index, std::size_t>> handed_;  // handed out and not applied: index, bytes
   std::size_t handed_bytes_ = 0;
   std::uint64_t last_fetch_ = 0;  // the number of its order
@@ -355,6 +367,7 @@ class raft_core {
   instant asks_often_until_{};     // a pre-vote that fails is repeated soon
   std::optional<std::pair<std::uint64_t, instant>> outlived_;  // an epoch of this replica, and when it first heard of a later one
   instant ticked_at_;
+  bool has_ticked_ = false;
   bool was_held_up_ = false;       // as of the last tick
   bool is_leaving_ = false;        // it does not campaign any more
   bool is_storage_hanging_ = false;

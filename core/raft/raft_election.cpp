@@ -78,7 +78,7 @@ void raft_core::become_leader() {
 
 // The leader may have paused because its last heartbeat, or the answer, was lost. So a follower repeats its answer while it is bound.
 void raft_core::remind_silent_leader() {
-  if (leader() == no_node) return;
+  if (leader() == no_node || awaits_first_snapshot()) return;
   const auto silence = now_ - leader_heard_at_;
   if (silence > options_.remind_after() && silence < follower_timeout()) acknowledge_state(leader(), {});
 }

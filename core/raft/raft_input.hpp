@@ -46,6 +46,7 @@ struct applied {
 struct flushed {
   log_index upto;
   std::size_t partitions = 1;  // that the log carries: it keeps raft_options::log_bytes_kept for each
+  bool has_room = true;        // on the disk, for the entries that must follow a snapshot
 };
 
 // A view of the state was opened for this transfer, as ordered: the state that the entries up to `index` led to.
@@ -69,6 +70,12 @@ struct snapshot_stored {
   term_id term;
   std::uint64_t transfer = 0;
   std::uint64_t number = 0;
+};
+
+// Pieces of this snapshot were dropped before they were stored, so the leader has to begin again.
+struct snapshot_dropped {
+  term_id term;
+  std::uint64_t transfer = 0;
 };
 
 // The order in which replicas campaign in a log that begins anew (epoch.hpp).
@@ -148,7 +155,7 @@ struct fetched {
 };
 
 using raft_input = std::variant<tick, receive, propose, persisted, applied, flushed, read, snapshot_opened, snapshot_read,
-                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state, known_committed, fetched>;
+                                snapshot_stored, snapshot_dropped, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state, known_committed, fetched>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 

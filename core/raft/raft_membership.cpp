@@ -108,6 +108,11 @@ void raft_core::take_change(change_configuration& input) {
 
 bool raft_core::is_heard(const progress& follower) const { return now_ - follower.heard_at <= options_.election_timeout; }
 
+void raft_core::note_answer(progress& follower) const {
+  follower.heard_at = now_;
+  follower.silence_max = options_.silence_max;
+}
+
 bool raft_core::is_log_everywhere() const {
   const auto* leading = std::get_if<leader_state>(&role_);
   const auto last = log_.last_index();

@@ -10,6 +10,9 @@ namespace kahuna::raft {
 
 namespace {
 
+// A link holds messages back from about this size on, so that small ones pass them (messages/held_messages.hpp).
+constexpr std::size_t large_append_bytes_min = 60 << 10;
+
 // Whether the entries continue prev, and no term is out of place: what a correct leader sends.
 bool is_well_formed(const append_request& request) {
   auto index = request.prev_log_index;
@@ -58,6 +61,8 @@ void raft_core::take_append_request(node_id peer, const append_request& request,
   heard_commit_index_ = std::max(heard_commit_index_, request.commit_index);
 
   const auto prev = request.prev_log_index;
+  if (prev == log_index{} && awaits_first_snapshot() && !KAHUNA_PLANTED("logs.new_voter_replays_the_log"))
+    return send_when_durable(peer, append_response{state_.term, request.round, false, {}, prev, {}, {}}, {});
   // Up to the start everything is committed, so the leader has it too: it may go on from there.
   if (const auto start = log_.start().index; prev < start)
     return send_when_durable(peer, append_response{state_.term, request.round, true, start, {}, {}, {}}, start);
@@ -117,7 +122,7 @@ void raft_core::take_append_response(node_id peer, const append_response& respon
     KAHUNA_SOMETIMES("raft.answer_of_an_earlier_life");
     return;
   }
-  follower.heard_at = now_;
+  note_answer(follower);
   follower.acked_round = std::max(follower.acked_round, response.round);
   if (leading->paused_at && majority_heard_at() >= *leading->paused_at) {
     leading->paused_at.reset();
@@ -144,6 +149,9 @@ void raft_core::take_append_response(node_id peer, const append_response& respon
     follower.next_index = std::max(follower.next_index, follower.match_index + 1);
     advance_commit();
     ask_to_campaign();
+  } else if (response.rejected_index == log_index{}) {
+    // It refuses even the first entry, since it begins with a snapshot.
+    if (follower.sending != progress::mode::snapshot && follower.match_index == log_index{}) begin_snapshot(peer, follower);
   } else if (follower.sending != progress::mode::snapshot && response.rejected_index > follower.match_index && response.rejected_index < follower.next_index &&
              response.hint_index < response.rejected_index) {
     // An older rejection would move it back for nothing. Otherwise: to the last place where this log may agree.
@@ -211,12 +219,16 @@ void raft_core::pause_if_unanswered() {
   }
 }
 
-// Starts the pipeline over where the logs agree, when nothing of it was acknowledged for so long that it must be lost.
+// Overdue entries may be lost, or only behind a slow link, which copies of them would slow down further. So the follower is asked
+// whether it has the last one, and rejects that question if one is missing. The pipeline starts over only if no answer is to be expected.
 void raft_core::give_up_silent(node_id node, progress& follower) {
   if (follower.sending == progress::mode::snapshot) on_snapshot_tick(node, follower);
   if (follower.window.empty()) follower.advanced_at = now_;
   if (follower.sending != progress::mode::replicate || now_ - follower.advanced_at <= patience_for(follower.window_bytes)) return;
-  probe(follower);
+  if (is_reached(follower) && !has_epoch_ended())
+    follower.is_question_due = true;
+  else
+    probe(follower);
   follower.advanced_at = now_;
 }
 
@@ -224,7 +236,9 @@ void raft_core::give_up_silent(node_id node, progress& follower) {
 void raft_core::take_lost_follower(node_id peer) {
   auto& followers = std::get<leader_state>(role_).followers;
   const auto found = followers.find(peer);
-  if (found == followers.end() || found->second.sending != progress::mode::replicate) return;
+  if (found == followers.end()) return;
+  found->second.silence_max = std::min(found->second.silence_max, options_.reconnection_max);
+  if (found->second.sending != progress::mode::replicate) return;
   probe(found->second);
   found->second.is_probe_under_way = true;
 }
@@ -300,8 +314,8 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     else if (!is_repeated && !is_silent)
       entries = next_entries(out, follower);
     const auto prev = follower.next_index - 1;
-    // A large entry takes a while. It counts as under way, so that it is not sent again when a heartbeat is answered before it.
-    if (const auto bytes = bytes_of(entries); bytes > options_.append_bytes_max) follower.sent(entries.back().index, bytes);
+    // A heartbeat may pass a large append. That counts as under way, so that it is not sent again when the heartbeat is answered.
+    if (const auto bytes = bytes_of(entries); bytes >= large_append_bytes_min || bytes > options_.append_bytes_max) follower.sent(entries.back().index, bytes);
     out.messages.push_back({peer, request_after(prev, std::move(entries))});
     return;
   }
@@ -314,6 +328,10 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     follower.sent(entries.back().index, bytes_of(entries));
     out.messages.push_back({peer, request_after(prev, std::move(entries))});
     is_sent = true;
+  }
+  if (std::exchange(follower.is_question_due, false)) {
+    KAHUNA_SOMETIMES("raft.overdue_entries_asked_for");
+    out.messages.push_back({peer, request_after(follower.next_index - 1, {})});
   }
   // A heartbeat stands on what is known to match, so that it is accepted, and answered without waiting for a disk,
   // whatever is still in flight.

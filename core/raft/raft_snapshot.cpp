@@ -6,7 +6,7 @@
 //   leader:   open → (read → install_snapshot_request)…  a window of pieces is read or on its way, no more
 //   follower: piece stored → acknowledged; the last: installed, then the log's start is moved, then acknowledged as an append is
 // Pieces are stored in their order; a few that come early wait for those before them. One that is missing is sent again, and those after it
-// too, as soon as the follower says so. A follower that restarts, or changes leaders, receives the snapshot again from its first piece.
+// too, as soon as the follower says so. If pieces are overdue, the leader asks, and sends none again that is only late. A follower that restarts, or changes leaders, receives the snapshot again from its first piece.
 #include <algorithm>
 #include <utility>
 
@@ -20,7 +20,7 @@ namespace kahuna::raft {
 
 namespace {
 
-// A transfer begins anew when it has not gone on after so many election timeouts, though the follower answers.
+// A transfer begins anew when the follower has answered so often that it lacks the same pieces.
 constexpr std::uint32_t stalls_max = 3;
 
 // In election timeouts: how long the first to campaign in a log that begins anew asks often. The others may be slow to come.
@@ -33,15 +33,18 @@ constexpr int timeout_with_first = 5;
 // --- the log's start ----------------------------------------------------------------------------------------------
 
 // What is flushed may go, but for what a follower may still ask for: a bounded piece for whoever was away, a larger one for those
-// that answer.
+// that answer. During a snapshot the log grows by less than the snapshot's bytes, if the link is faster than the writes. So these bytes
+// are kept too, and the follower never needs a second snapshot.
 log_index raft_core::first_index_kept() const {
-  auto needed = log_.last_index_before(carried_partitions_ * options_.log_bytes_kept);
+  auto needed = log_.last_index_before(carried_partitions_ * std::min(options_.log_bytes_kept, options_.log_bytes_max));
   if (const auto* leading = std::get_if<leader_state>(&role_))
     for (const auto& [node, follower] : leading->followers) {
-      if (now_ - follower.heard_at > options_.election_timeout) continue;
-      needed = std::min(needed, follower.snapshot ? std::max(follower.snapshot->start.at.index, follower.match_index) : follower.match_index);
+      if (!is_reached(follower)) continue;
+      const auto has = follower.snapshot ? std::max(follower.snapshot->start.at.index, follower.match_index) : follower.match_index;
+      const auto bytes_max = carried_partitions_ * options_.log_bytes_max + (has_room_ ? follower.snapshot_bytes : 0);
+      needed = std::min(needed, std::max(has, log_.last_index_before(bytes_max)));
     }
-  return std::min(std::max(needed, log_.last_index_before(carried_partitions_ * options_.log_bytes_max)), flushed_index_) + 1;
+  return std::min(needed, flushed_index_) + 1;
 }
 
 void raft_core::shorten_log() {
@@ -54,6 +57,7 @@ void raft_core::shorten_log() {
   for (auto& [node, follower] : leading->followers) {
     if (follower.snapshot && follower.snapshot->is_opened && follower.snapshot->start.at.index < last_gone)
       KAHUNA_SOMETIMES("raft.log_outgrew_a_snapshot");
+    if (!follower.snapshot && follower.match_index >= flushed_index_) follower.snapshot_bytes = 0;
     if (follower.next_index > last_gone) continue;
     if (follower.sending == progress::mode::snapshot)
       follower.next_index = last_gone + 1;
@@ -70,6 +74,7 @@ void raft_core::begin_snapshot(node_id peer, progress& follower) {
   probe(follower);
   follower.sending = progress::mode::snapshot;
   follower.snapshot.emplace();
+  follower.snapshot_bytes = 0;
   follower.snapshot->transfer = ++last_transfer_;
   follower.snapshot->advanced_at = now_;
   out_.snapshot_orders.push_back({peer, follower.snapshot->transfer, snapshot_order::what::open, 0});
@@ -100,7 +105,9 @@ void raft_core::take_snapshot_opened(const snapshot_opened& input) {
   KAHUNA_CHECK(input.index <= applied_index_, input.index, describe());
   // As of before this replica was told of the group at all: it has not applied enough yet. The follower refuses again.
   const auto& as_of = KAHUNA_PLANTED("raft.snapshot_of_the_newest_configuration") ? configurations_.latest() : configurations_.at(input.index);
-  if (!as_of.members.is_valid()) {
+  // Before the entry that has added a follower, this replica may not have applied that other partitions have joined the log.
+  const bool is_early = !members().is_voter(input.peer) && input.index < configurations_.latest().index;
+  if (!as_of.members.is_valid() || is_early) {
     end_snapshot(input.peer, *follower);
     return probe(*follower);
   }
@@ -145,8 +152,13 @@ void raft_core::take_snapshot_response(node_id peer, const install_snapshot_resp
   if (response.term < state_.term) return;
   auto* follower = receiver_of(peer, response.transfer);
   if (follower == nullptr) return;
-  follower->heard_at = now_;
+  note_answer(*follower);
   auto& sending = *follower->snapshot;
+  if (response.next_number == snapshot_question_bit) {
+    KAHUNA_SOMETIMES("raft.overdue_pieces_have_arrived");
+    sending.is_asked = false;
+    return;
+  }
   // It began anew and lacks what it had acknowledged, which is not there any more to be sent again.
   if (response.next_number < sending.acknowledged && response.is_restarted) {
     end_snapshot(peer, *follower);
@@ -156,9 +168,16 @@ void raft_core::take_snapshot_response(node_id peer, const install_snapshot_resp
   // Something has come, and not what comes next. Once for each place where that happens: all that come after it say the same.
   // The last piece is being installed while it is not acknowledged.
   const bool is_last_missing = sending.has_last && sending.pieces.size() == 1;
-  if (response.next_number == sending.acknowledged && sending.sent_again != sending.acknowledged && !is_last_missing)
+  const bool is_denied = std::exchange(sending.is_asked, false) && response.next_number <= sending.acknowledged;
+  // What it lacks may not be what is sent: it has begun anew by itself, at a first piece that came twice.
+  if (is_denied && ++sending.stalls > stalls_max) {
+    end_snapshot(peer, *follower);
+    return begin_snapshot(peer, *follower);
+  }
+  if (is_denied || (response.next_number == sending.acknowledged && sending.sent_again != sending.acknowledged && !is_last_missing))
     send_window_again(peer, sending);
   for (; sending.acknowledged < response.next_number; ++sending.acknowledged) {
+    follower->snapshot_bytes += sending.pieces.front().size();
     sending.pieces.pop_front();
     sending.advanced_at = now_;
     sending.stalls = 0;
@@ -168,7 +187,7 @@ void raft_core::take_snapshot_response(node_id peer, const install_snapshot_resp
 
 void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
   auto& sending = *follower.snapshot;
-  if (now_ - follower.heard_at > 2 * options_.election_timeout) {
+  if (now_ - follower.heard_at > 2 * options_.election_timeout && !is_reached(follower)) {
     end_snapshot(peer, follower);
     return probe(follower);
   }
@@ -178,12 +197,10 @@ void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
   sending.advanced_at = now_;
   // The driver may have had no room for another one.
   if (!sending.is_opened) return out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
-  // It answers, and what it lacks is not what is sent: it has begun anew by itself, at a first piece that came twice.
-  if (!sending.pieces.empty() && ++sending.stalls > stalls_max) {
-    end_snapshot(peer, follower);
-    return begin_snapshot(peer, follower);
-  }
-  send_window_again(peer, sending);
+  if (sending.pieces.empty()) return;
+  sending.is_asked = true;
+  const auto question = snapshot_question_bit | (sending.acknowledged + sending.pieces.size());
+  send(peer, install_snapshot_request{state_.term, sending.transfer, sending.start.at, question, false, {}, sending.start.members});
 }
 
 // --- the follower's side ------------------------------------------------------------------------------------------
@@ -212,6 +229,9 @@ void raft_core::take_snapshot_request(node_id peer, const install_snapshot_reque
     incoming_ = snapshot_receiving{peer, request.term, request.transfer, {at, request.members}, 0, 0, std::nullopt, {}};
   }
   auto& receiving = *incoming_;
+  // The pieces may still wait for the disk.
+  if (request.number >= snapshot_question_bit && request.number - snapshot_question_bit <= receiving.taken)
+    return send_when_durable(peer, install_snapshot_response{state_.term, request.transfer, snapshot_question_bit, false}, {});
   const bool is_next = request.number == receiving.taken && !receiving.last_number;
   const bool is_ahead = request.number > receiving.taken && request.number - receiving.taken < options_.inflight_pieces_max;
   if (is_ahead) receiving.early[request.number] = {request.is_last, request.data};
@@ -235,6 +255,10 @@ void raft_core::take_snapshot_stored(const snapshot_stored& input) {
     send_when_durable(incoming_->leader, install_snapshot_response{state_.term, input.transfer, incoming_->stored, false}, {});
 }
 
+void raft_core::on_snapshot_dropped(const snapshot_dropped& input) {
+  if (incoming_ && incoming_->term == input.term && incoming_->transfer == input.transfer) incoming_.reset();
+}
+
 // The data has all that the entries up to there did, and is durable. The log follows; a crash before it has is mended at the start.
 void raft_core::take_snapshot_installed(const snapshot_installed& input) {
   incoming_.reset();
@@ -248,7 +272,7 @@ void raft_core::take_snapshot_installed(const snapshot_installed& input) {
     become_follower(at.term, no_node);
     leader_heard_at_ = now_ - follower_timeout();
     vote_blackout_until_ = now_;
-    begin_anew(input);
+    begin_anew(input.turn, input.start.members.voters);
   }
   KAHUNA_CHECK(at.index > commit_index_ || log_.term_at(at.index) == at.term, at.index, at.term, describe());
   // Nothing of a log that does not have this entry stays.
@@ -270,16 +294,15 @@ void raft_core::take_snapshot_installed(const snapshot_installed& input) {
 
 // The replica that has led the partition until then asks at once, and again until enough voters have come: only it has the
 // ephemeral keys, and only in the first term (core/replica/logs/handover_keys.hpp). The others campaign in turn if it is gone.
-void raft_core::begin_anew(const snapshot_installed& input) {
+void raft_core::begin_anew(campaign_turn own_turn, const std::vector<node_id>& voters) {
   const auto moment = options_.election_timeout / 10;
-  if (input.turn == campaign_turn::first) {
+  if (own_turn == campaign_turn::first) {
     asks_often_until_ = now_ + asks_often_for * options_.election_timeout;
     election_deadline_ = now_;
     return;
   }
-  const auto& voters = input.start.members.voters;
   const auto place = std::find(voters.begin(), voters.end(), self_) - voters.begin();
-  const bool is_last = input.turn == campaign_turn::last && !KAHUNA_PLANTED("raft.first_candidate_not_awaited");
+  const bool is_last = own_turn == campaign_turn::last && !KAHUNA_PLANTED("raft.first_candidate_not_awaited");
   const int timeouts = is_last ? timeout_with_first : 1;
   election_deadline_ = now_ + timeouts * options_.election_timeout + (place + 1) * moment;
 }

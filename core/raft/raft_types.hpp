@@ -134,6 +134,10 @@ struct install_snapshot_request {
   KAHUNA_FIELDS(install_snapshot_request, term, transfer, at, number, is_last, data, members)
 };
 
+// A request whose number has this bit carries no piece. It asks whether as many pieces as its other bits say have arrived. If so, the
+// answer has this bit as its `next_number`. Programs below format level 9 take the question for a piece that has come too early.
+inline constexpr std::uint64_t snapshot_question_bit = std::uint64_t{1} << 63;
+
 // The pieces before `next_number` are stored. The end of a transfer is acknowledged by an append_response.
 struct install_snapshot_response {
   term_id term;

@@ -1,5 +1,6 @@
 #include "core/replica/hosting.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/sorted_nodes.hpp"
@@ -30,6 +31,7 @@ hosting::steps hosting::compare() {
     under_way_.insert(partition);
     found.begin.push_back({partition, is_wanted});
   }
+  std::ranges::stable_partition(found.begin, [&](const step& one) { return routing::may_share_log(map_, one.partition); });
   if (under_way_.empty() && map_.version > settled_version_) found.settled = settled_version_ = map_.version;
   return found;
 }

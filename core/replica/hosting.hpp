@@ -26,6 +26,7 @@ class hosting {
 
   // Ignores a map that is not newer, and returns false.
   bool take_map(const routing::partition_map& map);
+  const routing::partition_map& map() const { return map_; }
 
   // Ends with take_recorded().
   struct step {
@@ -38,7 +39,7 @@ class hosting {
     std::optional<std::uint64_t> settled;
   };
   // Returns the steps to begin now, one for each differing partition. To be called after a change of the map and after
-  // take_recorded().
+  // take_recorded(). The steps must end in their order: a host would skip the state of a guest that is not there yet.
   steps compare();
 
   void take_recorded(partition_id partition, bool is_hosted);

@@ -69,8 +69,9 @@ struct partition_outputs {
   std::optional<log_index> applied;
   bool is_out_of_service = false;       // a damaged record: the replica must no longer lead, vote or acknowledge
   std::optional<leave_order> leaves{};  // after these proposals the partition goes to the shared log
+  bool has_left = false;                // without its last entry, because the shared log has proven that
 
-  bool is_empty() const { return proposals.empty() && reads.empty() && !applied && !is_out_of_service && !leaves; }
+  bool is_empty() const { return proposals.empty() && reads.empty() && !applied && !is_out_of_service && !leaves && !has_left; }
 };
 
 template <class Step>

@@ -1,11 +1,11 @@
-// Which log has a partition's writes, as operators are told it (docs/internals/partitions.md, "One log for all partitions").
+// Which log has a partition's writes, as operators are told it (docs/internals/partitions.md, "Logs and their partitions").
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
 #include "core/routing/partition_leader.hpp"
-#include "core/routing/partition_map.hpp"
+#include "core/routing/shared_logs.hpp"
 
 namespace kahuna::routing {
 
@@ -19,12 +19,13 @@ enum class log_state : std::uint8_t {
 // Leaders' terms have this bit while another partition's log carries the partition (core/replica/logs/epoch.hpp).
 inline constexpr std::uint64_t shared_term_bit = std::uint64_t{1} << 40;
 
+constexpr bool is_in_shared_log(const partition_leader& known) { return (known.term.value & shared_term_bit) != 0; }
+
 // `known`: the partition's leader. Without one, a partition in its own log counts as staying there.
 inline log_state log_state_of(const partition_map& map, const partition_leader& known) {
-  const auto number = known.partition.value;
-  const bool may_share =
-      may_share_log(map, known.partition) && number < map.placements.size() && map.placements[number].is_settled();
-  if ((known.term.value & shared_term_bit) != 0) return may_share ? log_state::shared : log_state::returning;
+  const bool may_share = may_share_log(map, known.partition) && known.partition.value < map.placements.size() &&
+                         !is_returning(map, known.partition);
+  if (is_in_shared_log(known)) return may_share ? log_state::shared : log_state::returning;
   return may_share && known.leader != no_node ? log_state::joining : log_state::own;
 }
 

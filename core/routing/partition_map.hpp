@@ -2,8 +2,7 @@
 //
 // How many partitions there are is fixed when a cluster is formed. Who its members are, and what each of them holds, changes: the map
 // has versions, of which the newest is stored in partition 0 (membership_core.hpp changes it), and every node and client goes by the
-// newest that it has heard of. Where a key belongs only the map says, or what it gives to ask that of (hash_slices.hpp): so partitions can
-// split one day.
+// newest that it has heard of. Where a key belongs only the map says, or what it gives to ask that of (hash_slices.hpp).
 #pragma once
 
 #include <cstdint>
@@ -88,12 +87,14 @@ struct partition_map {
   leader_setting leaders{};
   std::vector<drained_member> drained{};  // by rising id
   // The last so many partitions may be carried by the log of partition 0; all others are known to have their own
-  // (core/replica/logs/epoch.hpp). Voters of a partition change only while it is among those, and partition 0's while all are.
+  // (core/replica/logs/epoch.hpp). This and `hosts` are written only by set_hosts() (shared_logs.hpp).
   std::uint32_t sharing = 0;
   planned_move move{};
   // By partition: the one whose log may carry it, which is itself or one with a lower number and the same voters. Empty if each has
-  // its own log, and while `sharing` is not 0. Voters change only for a partition that is neither a guest nor a host.
+  // its own log, and while `sharing` is not 0.
   std::vector<partition_id> hosts{};
+  // The founders began with the planned logs, and not with a log for each partition (core/replica/beginning.hpp).
+  bool is_formed_as_planned = false;
 
   friend bool operator==(const partition_map&, const partition_map&) = default;
 
@@ -105,6 +106,7 @@ struct partition_map {
     if (class_version >= 3) archive& history;
     if (class_version >= 4) archive& leaders& drained& sharing;
     if (class_version >= 5) archive& move& hosts;
+    if (class_version >= 6) archive& is_formed_as_planned;
   }
 };
 

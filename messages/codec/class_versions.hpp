@@ -35,7 +35,7 @@ BOOST_CLASS_VERSION(kahuna::routing::member, 1)
 BOOST_CLASS_VERSION(kahuna::routing::leader_setting, 1)
 BOOST_CLASS_VERSION(kahuna::routing::history_setting, 1)
 BOOST_CLASS_VERSION(kahuna::routing::set_history, 1)
-BOOST_CLASS_VERSION(kahuna::routing::partition_map, 5)
+BOOST_CLASS_VERSION(kahuna::routing::partition_map, 6)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
@@ -74,7 +74,7 @@ BOOST_CLASS_VERSION(kahuna::access::user, 2)
 namespace kahuna::messages {
 
 template <>
-inline constexpr std::array<growth, 5> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}}};
+inline constexpr std::array<growth, 6> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}, {9, 6}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<routing::leader_setting>{{{5, 0}, {7, 1}}};
 // Rules for the history of prefixes.

@@ -40,6 +40,9 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
                          "node " + std::to_string(received.node.value) + former_name(node.map, received.node) + std::string(removed_words) +
                              "; its data directory is of no use any more: delete it, and add the node again "
                              "with kahuna-cli, or leave it out");
+  // This founder will meet the older one, and form the cluster as that does (core/replica/beginning.hpp).
+  if (version < node.map.noted_level && node.map.is_formed_as_planned && node.map.version == 1)
+    return refusal{{errc::unavailable, "this node is about to form the cluster with a newer release; retry"}, false};
   if (version < node.map.noted_level)
     return final_refusal(errc::permission_denied, "this cluster writes formats of level " + std::to_string(node.map.noted_level) +
                                                       ", and this program knows those up to " + std::to_string(version) +

@@ -112,7 +112,7 @@ std::optional<std::variant<membership, start_failure>> rejoin_if_noted(const con
   return membership_of(*answer);
 }
 
-void begin_anew() {
+void begin_anew(std::string setting) {
   std::ifstream in("/proc/self/cmdline", std::ios::binary);
   std::string words((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
   std::vector<char*> arguments;
@@ -124,9 +124,14 @@ void begin_anew() {
   const auto length = ::readlink("/proc/self/exe", program.data(), program.size());
   program.resize(length < 0 ? 0 : static_cast<std::size_t>(length));
   if (::access(program.c_str(), X_OK) != 0) program = "/proc/self/exe";
+  // The first of two equal names counts.
+  std::vector<char*> environment;
+  if (!setting.empty()) environment.push_back(setting.data());
+  for (auto* const* entry = environ; *entry != nullptr; ++entry) environment.push_back(*entry);
+  environment.push_back(nullptr);
   std::fflush(nullptr);
   ::close_range(STDERR_FILENO + 1, std::numeric_limits<unsigned>::max(), CLOSE_RANGE_CLOEXEC);
-  ::execv(program.c_str(), arguments.data());
+  ::execve(program.c_str(), arguments.data(), environment.data());
   actors::die(actors::fatal_status::failed,
               "the node can't begin anew: " + std::string(std::strerror(errno)) + "; start it again");
 }

@@ -35,8 +35,8 @@ std::optional<std::variant<membership, start_failure>> rejoin_if_noted(const con
                                                                        const credentials_choice& choice, event_log& events);
 
 // Replaces this process by a new one with the same arguments. For the cluster that is a crash: nothing that was acknowledged
-// is lost.
-[[noreturn]] void begin_anew();
+// is lost. `setting` is a further variable of its environment, as NAME=VALUE.
+[[noreturn]] void begin_anew(std::string setting = {});
 
 // Likewise, if the error is damage for which the node may rejoin. Otherwise returns it, with the reason why the node may not.
 error begin_anew_if_damaged(const config::node_options& options, error e);

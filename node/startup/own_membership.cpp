@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/replica/beginning.hpp"
 #include "node/node_settings.hpp"
 
 namespace kahuna::node {
@@ -63,7 +64,7 @@ membership found_cluster(const config::node_options& options) {
   membership forming;
   forming.formed = routing::form_cluster(options.initial_members, options.partitions,
                                          options.replication_factor != 0 ? options.replication_factor : 3);
-  forming.newest = forming.formed;
+  forming.newest = options.shares_log ? replica::formed_as_planned(forming.formed) : forming.formed;
   const auto* member = routing::find_member(forming.formed, options.node_id);
   KAHUNA_CHECK(member != nullptr, options.node_id);
   forming.self = member->id;

@@ -94,8 +94,6 @@ class Cluster:
             self.start(number)
         for number in range(nodes):
             self.wait_until_ready(number)
-        if nodes <= 3:
-            self.wait_until_settled()
 
     @property
     def addresses(self) -> list[str]:
@@ -191,16 +189,6 @@ class Cluster:
                 raise TimeoutError(f"node n{number + 1} is not ready after {seconds} s")
             time.sleep(0.05)
 
-    def wait_until_settled(self, seconds: float = 60.0) -> None:
-        """Waits until every node sees that one node leads all partitions, and that they share one log."""
-        deadline = time.monotonic() + seconds
-        while not all(is_settled(address) for address in self.addresses):
-            for number in range(len(self._processes)):
-                self.check_running(number)
-            if time.monotonic() > deadline:
-                raise TimeoutError(f"the leaders have not come to rest after {seconds} s")
-            time.sleep(0.1)
-
     def end(self) -> None:
         for process in self._processes:
             if process is not None:
@@ -209,17 +197,6 @@ class Cluster:
         shutil.rmtree(self._folder, ignore_errors=True)
         while claims:
             claims.pop().close()
-
-
-def is_settled(address: str) -> bool:
-    try:
-        with urllib.request.urlopen(f"{address}/v1/cluster", timeout=2) as answer:
-            first, *others = json.load(answer)["partitions"]
-    except OSError:
-        return False
-    is_one_log_due = os.environ.get("KAHUNA_LOGS", "shared") == "shared"
-    is_gathered = first["leader"] is not None and all(other["leader"] == first["leader"] for other in others)
-    return is_gathered and (not is_one_log_due or all(other.get("log") == "shared" for other in others))
 
 
 def end_with_parent() -> None:

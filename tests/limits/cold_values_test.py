@@ -322,7 +322,6 @@ class Costs(unittest.TestCase):
 
     def test_more_callers_make_a_script_no_dearer(self) -> None:
         cluster = self.enterContext(Cluster(3, SLOW_ELECTIONS, has_redis=True))
-        cluster.wait_until_settled()
         costs = {clients: statistics.median(cost_of(cluster, call_limiter, cluster.nodes[0], clients, 4_096 // clients, False)
                                             for _ in range(3)) for clients in (8, 64, 256)}
         print({clients: f"{cost / 4_096 * 1e6:.0f} microseconds" for clients, cost in costs.items()})

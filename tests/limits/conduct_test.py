@@ -246,7 +246,6 @@ class OriginalTransactions(WithNodes):
     def test_a_transaction_belongs_to_its_user(self) -> None:
         cluster = self.start(is_secured=True)
         ann, bob = (OriginalRest(cluster, name, cluster.add_user(name)) for name in ("ann", "bob"))
-        cluster.wait_until_settled()
         ask = ann.begin()
         succeeds(ask(m.original_set("k", b"v")))
         ann.user, ann.head, own = bob.user, bob.head, (ann.user, ann.head)
@@ -257,7 +256,6 @@ class OriginalTransactions(WithNodes):
 
     def test_a_user_has_at_most_4096(self) -> None:
         cluster = self.start()
-        cluster.wait_until_settled()
         caller = OriginalGrpc(cluster)
         start = m.original_start()
         with Http2(caller.port) as connection:

@@ -30,7 +30,6 @@ import messages
 from nodes import MIB, Cluster, end_with_parent, wait_for
 from wire import connect, http_request, read_http, to_json
 
-from cluster import is_settled
 
 NAMING_SECONDS, REGAINED_SHARE = 5, 0.8
 # The nodes keep the history of etcd's keys for five minutes longer than its limit, so only a pace bounds its size.
@@ -209,7 +208,6 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
     kinds = [kind for kind in expensive.kinds() if options.only in kind.name]
     with start_cluster(options, is_secured=False) as cluster:
         ports = [node.http_port for node in cluster.nodes]
-        wait_for("the leaders to come to rest", lambda: all(is_settled(f"http://127.0.0.1:{port}") for port in ports))
         expensive.fill(ports[0])
         changes_before, stolen_before, disk = election_count(cluster), stolen_seconds(), 0
         log_sizes = [node.log.stat().st_size for node in cluster.nodes]
@@ -266,7 +264,6 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
             top = cluster.ask("top")
             return top["users"][0]["user"] == "greedy" and top["buckets"][0]["bucket"] == GREEDY_BUCKET
 
-        cluster.wait_until_settled()
         before = modest_rate()
         began = time.monotonic()
         greedy = subprocess.Popen([*cluster.command("kahuna-bench", "greedy"), *GREEDY_OPTIONS, "--concurrency", str(options.callers),

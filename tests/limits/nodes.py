@@ -219,15 +219,6 @@ class Cluster:
     def ask(self, *words: str, user: str = "admin") -> dict:
         return json.loads(self.run("--format", "json", *words, user=user))
 
-    def wait_until_settled(self) -> None:
-        """Waits until one node leads all partitions and they share one log. The moves until then may abort open transactions."""
-        def is_settled() -> bool:
-            assert not self.faults(), self.faults()
-            first, *others = self.ask("cluster")["partitions"]
-            return all(other["leader"] == first["leader"] and other.get("log") == "shared" for other in others)
-
-        wait_for("the leaders to come to rest", is_settled)
-
     def add_user(self, name: str) -> str:
         """Adds a user with a certificate, who may use all keys and locks. Returns the user's secret."""
         secret = self.run("user", "add", name, "with", "secret").strip()

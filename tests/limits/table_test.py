@@ -192,7 +192,6 @@ def cluster_for(is_secured: bool) -> Cluster:
     # A result of 64 MiB needs a budget of 2 GiB.
     cluster = Cluster(1, ["--partitions", "2"], memory=(512 if is_secured else 2048) * MIB, is_secured=is_secured, has_redis=True)
     unittest.addModuleCleanup(cluster.end)
-    cluster.wait_until_settled()
     return cluster
 
 

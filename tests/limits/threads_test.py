@@ -97,7 +97,6 @@ class Threads(unittest.TestCase):
 
     def test_transactions_of_the_original_continue_on_other_threads(self) -> None:
         cluster = self.start()
-        cluster.wait_until_settled()
 
         def transact(key: str) -> None:
             ask = OriginalRest(cluster).begin()

@@ -22,7 +22,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
 
-from cluster import TEST_NODES, free_ports_in_a_row, is_settled, keep_log  # noqa: E402
+from cluster import TEST_NODES, free_ports_in_a_row, keep_log  # noqa: E402
 from markdown import Block, read_page  # noqa: E402
 from outputs import Outputs  # noqa: E402
 from pages import tested_pages  # noqa: E402
@@ -108,8 +108,6 @@ class Reader:
 
     def _is_settled(self) -> bool:
         address = f"http://127.0.0.1:{self._port + 1}"
-        if TEST_NODES <= 3:
-            return is_settled(address)
         with urllib.request.urlopen(f"{address}/v1/cluster", timeout=PATIENCE_SECONDS) as answer:
             led = Counter(partition["leader"] for partition in json.load(answer)["partitions"])
         return None not in led and len(led) == TEST_NODES and max(led.values()) - min(led.values()) <= 1
@@ -128,8 +126,8 @@ class Reader:
             if any(re.search(r"kahuna> begin|\beset\b|ephemeral", block.text) for block in blocks):
                 self._environment["KAHUNA_ELECTION_TIMEOUT"] = "3000"
             self._prepare_as_in_quick_start()
-            # Leaders move some seconds after the start. That aborts an open transaction, which a transcript does not repeat.
-            if any("kahuna> begin" in block.text for block in blocks):
+            # A leader moves if its node has started late. That aborts an open transaction, which a transcript does not repeat.
+            if TEST_NODES > 3 and any("kahuna> begin" in block.text for block in blocks):
                 self._wait_until_settled()
         elif blocks and TEST_NODES:
             print("  the page is left out: it chooses its own nodes")

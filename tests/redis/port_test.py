@@ -209,7 +209,6 @@ class Keys(WithCluster):
 class SecretUses(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(3, ["--partitions", "2", *SLOW_ELECTIONS], has_redis=True, is_secured=True))
-        self.cluster.wait_until_settled()
 
     def shown(self, name: str, field: str) -> dict:
         """Returns the answer of `user show` once it has the field."""

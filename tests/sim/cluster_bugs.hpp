@@ -54,6 +54,8 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"raft.end_not_told_to_the_silent", "a voter whose answers are lost does not learn that its partition has left the log", "fixed logs coordination=0"},
     {"logs.joint_part_not_validated", "of a transaction that is one entry, the anchor alone validates its part", "logs"},
     {"logs.new_replica_left_as_proven", "a replica without a state is taken for one that has left its log", "members plain calm logs move_strikes only_replaces flushes=0 deaths_at_points"},
+    {"logs.new_voter_replays_the_log", "a new voter of a shared log gets its entries, and not the states that the guests have brought", "members plain calm logs only_replaces flushes=0 upgrades=0"},
+    {"logs.voters_change_without_a_guest", "a log changes its voters before all voters can know that a guest has come", "members plain logs only_replaces upgrades=0"},
     {"rescue.tail_left_out", "a rescue leaves out entries that were not applied", "fixed logs coordination=0"},
     {"peer.acquaintances_ignored", "a node counts only the members that it has met itself, and a former cluster comes back", "formed_anew"},
     {"peer.new_founder_votes_at_once", "a founder without data votes before enough others know it", "replaced_founder"},

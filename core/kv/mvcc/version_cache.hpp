@@ -2,7 +2,7 @@
 // then it gets a second chance. An exact order of use would cost two more cache misses for each read.
 //
 // Holds what the store holds, never more: whoever applies an entry puts or drops each key that it changes. "The key was
-// never set" is remembered too, and so is a version whose value nobody has wanted. Not thread safe.
+// never set" is remembered too, and so is a version whose value no reader has wanted. Not thread safe.
 #pragma once
 
 #include <cstdint>

@@ -128,6 +128,7 @@ class partition_core final : private etcd::host {
   std::optional<std::vector<write_batch>> copy_ephemeral_keys(std::size_t bytes_max) const;
   // Returns what the leadership `from` has copied, as its log carries it; nullptr: a payload is damaged.
   std::unique_ptr<ephemeral_state> read_copied_keys(term_id from, const std::vector<std::string_view>& payloads) const;
+  void propose_empty_entry() { open_batch(); }
   bool has_proposals() const { return !proposals_.is_empty(); }
   // The leadership that has left its ephemeral keys to this one; 0: none has.
   term_id ephemeral_keys_from() const { return ephemeral_from_; }

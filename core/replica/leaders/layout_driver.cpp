@@ -7,6 +7,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "core/routing/shared_logs.hpp"
 
 namespace kahuna::replica {
 
@@ -150,8 +151,8 @@ routing::log_wish layout_driver::choose_hosts(const layout_view& view) const {
   const bool may_share = std::ranges::all_of(routing::active_members(map), [&](node_id node) {
     return view.reports.contains(node) ? view.reports.at(node).may_share_logs.value_or(is_sharing) : is_sharing;
   });
-  if (!may_share) return {{}, map.version};
-  return {plan_ ? plan_->hosts : map.hosts, map.version};
+  if (!may_share) return {{}, map.version, view.leaders};
+  return {plan_ ? plan_->hosts : routing::hosts_of(map), map.version, view.leaders};
 }
 
 }  // namespace kahuna::replica

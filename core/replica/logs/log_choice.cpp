@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/replica/logs/epoch.hpp"
+#include "core/routing/shared_logs.hpp"
 
 namespace kahuna::replica {
 
@@ -13,7 +14,7 @@ std::optional<log_move> choose_log_move(const routing::partition_map& map, node_
   for (const auto& known : leaders) {
     if (known.leader != self || known.partition == shared_log) continue;
     const auto& held = map.placements.at(known.partition.value);
-    const bool may_share = routing::may_share_log(map, known.partition) && held.is_settled();
+    const bool may_share = routing::may_share_log(map, known.partition) && !routing::is_returning(map, known.partition);
     const bool is_sharing = is_shared_epoch(epoch_of(known.term));
     if (is_sharing && !may_share) moves.push_back({known.partition, map.version, {held.voters, {}, {}, map.version}});
     if (is_sharing || !may_share || !may_join) continue;

@@ -9,6 +9,7 @@
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
+#include "core/replica/beginning.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/system_records.hpp"
 
@@ -172,9 +173,9 @@ log_driver::carried* log_driver::own() {
   return found == carried_.end() ? nullptr : &found->second;
 }
 
-bool log_driver::is_alone_at_home() const {
+bool log_driver::leads_at_home() const {
   const auto found = carried_.find(settings_.log);
-  return found != carried_.end() && carried_.size() == 1 && belongs_here(found->second) && !found->second.is_leaving &&
+  return found != carried_.end() && belongs_here(found->second) && !found->second.is_leaving &&
          found->second.core->is_in_charge();
 }
 
@@ -197,7 +198,8 @@ raft::role_change log_driver::told_role(const carried& c) const {
   if (c.settings.partition == settings_.log) return role_;
   const auto applied = c.core->applied_index();
   const auto term = KAHUNA_PLANTED("logs.term_does_not_rise") ? role_.term : term_in_epoch(epoch_of(applied), role_.term);
-  return {role_.role, term, role_.leader, serves_others_ ? applied : never};
+  const bool is_first = role_.no_op_index == log_index{1} && has_begun_as_guest(c.settings.store->snapshot());
+  return {role_.role, term, role_.leader, !serves_others_ ? never : is_first ? log_index{} : applied};
 }
 
 void log_driver::tell_role(carried& c, instant now) {
@@ -610,6 +612,18 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
   return std::exchange(pending_, {});
 }
 
+bool log_driver::prepare_to_change_voters(const std::vector<partition_id>& guests) {
+  bool is_prepared = leads_at_home();
+  for (const auto guest : guests) {
+    auto* core = find(guest);
+    const bool is_here = core != nullptr && core->is_in_charge();
+    const bool has_entry = is_here && core->applied_index() != begin_of_epoch(epoch_of(core->applied_index()));
+    if (is_here && !has_entry && core->is_serving() && !core->has_proposals()) core->propose_empty_entry();
+    is_prepared = is_prepared && (has_entry || KAHUNA_PLANTED("logs.voters_change_without_a_guest"));
+  }
+  return is_prepared;
+}
+
 std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const {
   std::vector<std::pair<partition_id, std::uint64_t>> all;
   const auto note = [&](partition_id partition, log_index index) {
@@ -626,8 +640,8 @@ std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const 
   return all;
 }
 
-// All voters had the whole log when its last entry was appended, and that entry alone may be missing here. Raft is not told:
-// entries that it hands out later are skipped.
+// All voters had the whole log when its last entry was appended, and that entry alone may be missing here. Entries
+// that Raft hands out later are skipped.
 bool log_driver::leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now, partition_id host) {
   auto* c = own();
   if (c == nullptr || role_.role == raft::role_kind::leader || fault()) return true;
@@ -655,6 +669,7 @@ bool log_driver::leave_as_proven(std::uint64_t epoch, const raft::log_reader& lo
     step_added(now);
     if (fault()) return true;
   }
+  pending_.raft.has_left = true;
   leave(settings_.log, hosted_by(host), false, {}, now);
   return true;
 }

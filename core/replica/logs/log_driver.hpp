@@ -139,8 +139,10 @@ class log_driver {
   std::vector<partition_id> partitions() const;
   // The role that clients are told.
   raft::role_change role_of(partition_id partition) const;
-  // Whether this log carries its own partition, and no other: its voters may be changed.
-  bool is_alone_at_home() const;
+  // Whether this replica leads the log, and serves its own partition there.
+  bool leads_at_home() const;
+  // Likewise, and the log carries no other partition.
+  bool is_alone_at_home() const { return carried_.size() == 1 && leads_at_home(); }
 
   // Evaluates the requests now, or when their turn comes (core/kv/partition/admission_queue.hpp). Requires that the partition
   // is here.
@@ -172,6 +174,9 @@ class log_driver {
   // A partition of the shared log returns to its own, whose voters are then `members`. While it has open transactions, the call
   // has to be repeated.
   driver_outputs begin_to_return(partition_id partition, const raft::configuration& members, timestamp stamp, instant now);
+  // Returns whether the voters may change with these guests. A guest gets an empty entry if it has none in this log yet, and the
+  // call has to be repeated. The entry proves to every voter that the guest has come, when its own log no longer can.
+  bool prepare_to_change_voters(const std::vector<partition_id>& guests);
   // Partitions that the shared log waits for, and the epoch in which it has entries of them.
   std::vector<std::pair<partition_id, std::uint64_t>> awaited() const;
   // The shared log has entries of the own partition in this epoch. So the partition has left its own log, and `log`, the

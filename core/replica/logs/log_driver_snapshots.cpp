@@ -27,9 +27,9 @@ driver_outputs log_driver::go_on_storing(instant now) {
   maintain_handover_keys(now);
   note_gaps();
   go_on_leaving(now);
-  if (incoming_.next() == nullptr) return {};
-  auto outputs = take_ready();
+  auto outputs = incoming_.next() != nullptr ? take_ready() : driver_outputs{};
   store_pieces(outputs, now);
+  if (const auto dropped = incoming_.take_dropped()) outputs.inputs.emplace_back(*dropped);
   return outputs;
 }
 
@@ -178,7 +178,7 @@ std::optional<raft::raft_input> log_driver::flushable() {
   const bool is_away = c == nullptr || is_shared_epoch(epoch_of(c->core->applied_index()));
   if (is_away && left_at_) return raft::flushed{*left_at_ - 1, 0};
   if (is_away || fault()) return std::nullopt;
-  return raft::flushed{c->core->applied_index(), carried_.size()};
+  return raft::flushed{c->core->applied_index(), carried_.size(), incoming_.has_room() && !room_.is_short_here};
 }
 
 // Entries are reported as applied before they are reported as flushed.

@@ -28,17 +28,26 @@ bool is_one_far_behind(const raft::raft_core& core) {
 
 }  // namespace
 
-// A snapshot begins the log anew.
-void log_exit::note_input(const raft::raft_input& input) {
-  if (std::holds_alternative<raft::snapshot_installed>(input)) is_left_ = false;
+// The leader stays awake longer than its followers, or they would campaign and wake it again.
+bool log_exit::rests(const raft::raft_core& core, instant now) const {
+  const auto awake_for = core.role() == raft::role_kind::leader ? 2 * awake_for_ : awake_for_;
+  return is_left_ && (!woken_at_ || now - *woken_at_ > awake_for);
 }
 
-std::optional<raft::epoch_ended> log_exit::note_committed(const std::vector<raft::log_entry>& entries) {
+// A snapshot begins the log anew.
+void log_exit::note_input(const raft::raft_input& input, instant now) {
+  if (std::holds_alternative<raft::snapshot_installed>(input)) is_left_ = false;
+  const auto* received = std::get_if<raft::receive>(&input);
+  if (is_left_ && received != nullptr && std::holds_alternative<raft::vote_request>(received->message.body)) woken_at_ = now;
+}
+
+std::optional<raft::epoch_ended> log_exit::note_committed(const std::vector<raft::log_entry>& entries, instant now) {
   const auto last = std::ranges::find_if(entries, [](const raft::log_entry& entry) {
     return entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
   });
   if (last == entries.end()) return std::nullopt;
   is_left_ = true;
+  woken_at_ = now;
   host_ = host_of_leave(last->payload.view());
   return raft::epoch_ended{last->index};
 }

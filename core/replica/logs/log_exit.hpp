@@ -6,6 +6,9 @@
 // The partition is served again when the node that leads the shared log learns that the entry is committed, also if a link
 // between the two leaders is cut. If it hears this log's leader, that repeats the entry without waiting for an answer
 // (raft::epoch_ended). If not, it campaigns in this log, and a replica that hears both takes the log over.
+//
+// A log that has ended *rests*: it gets no ticks, and so has neither heartbeats nor elections. A replica that has missed the
+// end campaigns, which wakes the others for a while.
 #pragma once
 
 #include <algorithm>
@@ -25,14 +28,17 @@ class log_exit {
   static constexpr duration timeout = std::chrono::milliseconds(100);
 
   // `is_left`: the partition's store says that another log carries it.
-  explicit log_exit(bool is_left = false) : is_left_(is_left) {}
+  explicit log_exit(bool is_left = false, duration election_timeout = {}) : is_left_(is_left), awake_for_(4 * election_timeout) {}
 
   // Whether the last entry is known to be committed.
   bool is_left() const { return is_left_; }
+  bool rests(const raft::raft_core& core, instant now) const;
   // To be called with each input of the Raft core.
-  void note_input(const raft::raft_input& input);
+  void note_input(const raft::raft_input& input, instant now);
+  // See partition_outputs::has_left.
+  void note_left() { is_left_ = true; }
   // To be called with the entries that it hands out. Step it with the result at once.
-  std::optional<raft::epoch_ended> note_committed(const std::vector<raft::log_entry>& entries);
+  std::optional<raft::epoch_ended> note_committed(const std::vector<raft::log_entry>& entries, instant now);
 
   // Whether this message asks for a pre-vote in an epoch that has ended.
   static bool is_late_campaign(const raft::raft_core& core, const raft::peer_message& message);
@@ -65,6 +71,8 @@ class log_exit {
   std::optional<wish> wanted_;
   std::uint64_t changed_by_ = 0;
   bool is_left_;
+  duration awake_for_;
+  std::optional<instant> woken_at_;
   partition_id host_{};  // that the last entry names
 };
 

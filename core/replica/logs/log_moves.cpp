@@ -45,7 +45,7 @@ std::vector<moving_partition> log_moves::take_hosted(std::vector<bool> is_held, 
 
 // Their own logs may have no leader any more that says that they have left.
 void log_moves::tick(instant now) {
-  // A replica that the node makes later begins in a later epoch, because the voters of a guest do not change.
+  // A replica that the node makes later begins in a later epoch, or comes together with a new replica of this log.
   for (bool has_skipped = true; std::exchange(has_skipped, false);)
     for (const auto& [partition, epoch] : driver_.awaited())
       if (is_given_up(partition)) {

@@ -113,8 +113,13 @@ raft::snapshot_piece incoming_snapshot::take_stored() {
   return piece;
 }
 
+void incoming_snapshot::drop_next() {
+  dropped_ = {waiting_.front().term, waiting_.front().transfer};
+  waiting_.pop_front();
+}
+
 void incoming_snapshot::forget() {
-  waiting_.clear();
+  while (!waiting_.empty()) drop_next();
   stored_ = 0;
 }
 

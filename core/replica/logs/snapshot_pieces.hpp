@@ -88,15 +88,19 @@ class incoming_snapshot {
   // For a piece of the own partition. Returns whether it is the first such piece.
   bool begin_own() { return !std::exchange(is_own_begun_, true); }
   raft::snapshot_piece take_stored();
-  void drop_next() { waiting_.pop_front(); }
+  void drop_next();
+  // Returns the last transfer of which pieces were dropped since the last call.
+  std::optional<raft::snapshot_dropped> take_dropped() { return std::exchange(dropped_, std::nullopt); }
 
   // Drops the waiting pieces, and no longer relies on the stored ones.
   void forget();
+  bool has_room() const { return has_room_; }
   // No piece is stored while the disk has no room. Returns true if the stores have to drop the pieces that they hold.
   bool on_room(bool has_room) { return std::exchange(has_room_, has_room) && !has_room && std::exchange(stored_, 0) != 0; }
 
  private:
   std::deque<raft::snapshot_piece> waiting_;
+  std::optional<raft::snapshot_dropped> dropped_;
   std::uint64_t stored_ = 0;  // the number of pieces
   bool is_own_begun_ = false;
   bool has_room_ = true;

@@ -12,6 +12,7 @@
 #include "core/routing/addressing.hpp"
 #include "core/routing/history_rules.hpp"
 #include "core/routing/membership/formation.hpp"
+#include "core/routing/membership/older_logs.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "core/routing/membership/zones.hpp"
 
@@ -81,19 +82,6 @@ bool is_held_by(const partition_map& map, node_id node) {
   });
 }
 
-void end_sharing(std::vector<partition_id>& hosts, std::uint32_t guest) {
-  hosts[guest] = partition_id{guest};
-  for (std::uint32_t p = 0; p < hosts.size(); ++p)
-    if (hosts[p].value != p) return;
-  hosts.clear();
-}
-
-// A guest returns to its own log when it is ordered to have the voters that it has.
-partition_map with_return_of(partition_map map, std::uint32_t guest) {
-  map.placements[guest].target = map.placements[guest].voters;
-  return map;
-}
-
 }  // namespace
 
 membership_core::membership_core(node_id self, partition_map formed, membership_options options)
@@ -152,21 +140,14 @@ void membership_core::take_map(record_read<partition_map> read) {
 }
 
 void membership_core::take_report(const group_report& report) {
-  if (!map_ || driver_.writing() || report.version != map_->version || report.partition.value >= map_->partitions) return;
+  if (!map_ || driver_.writing() || report.version != map_->version || report.partition != changing_partition(*map_)) return;
   const auto& held = map_->placements[report.partition.value];
-  if (held.is_settled()) return;
   refusal_ = report.refusal;
   if (!refusal_.empty()) note_hold_up("partition " + std::to_string(report.partition.value) + " stays as it is: " + refusal_);
   if (!report.is_settled || report.voters != held.target) return;
-  auto later = *map_;
-  auto& settled = later.placements[report.partition.value];
-  settled.voters = std::exchange(settled.target, {});
-  // It has its own log, and no order of before lets it share one again.
-  if (!later.hosts.empty()) end_sharing(later.hosts, report.partition.value);
-  if (may_share_log(later, report.partition)) later.sharing = later.partitions - report.partition.value - 1;
   stepped_at_ = now_;
   refusal_.clear();
-  write(std::move(later));
+  write(with_settled(*map_, report.partition));
 }
 
 void membership_core::write(partition_map map, std::optional<command_asked> by) {
@@ -218,14 +199,11 @@ void membership_core::advance() {
   }
   if (!map_ || driver_.writing()) return;
   if (auto later = next_version()) return write(std::move(*later));
-  for (std::uint32_t p = 0; p < map_->partitions; ++p) {
-    const auto& held = map_->placements[p];
-    if (held.is_settled()) continue;
-    if (ordered_version_ == map_->version && now_ - ordered_at_ < options_.order_interval) return;
-    ordered_version_ = map_->version;
-    ordered_at_ = now_;
-    order_ = group_order{partition_id{p}, map_->version, held.target};
-  }
+  const auto changing = changing_partition(*map_);
+  if (!changing || (ordered_version_ == map_->version && now_ - ordered_at_ < options_.order_interval)) return;
+  ordered_version_ = map_->version;
+  ordered_at_ = now_;
+  order_ = group_order{*changing, map_->version, map_->placements[changing->value].target};
 }
 
 // Looked at again at every tick, so nothing is copied before there is something to change.
@@ -260,11 +238,12 @@ std::optional<partition_map> membership_core::next_version() {
     if (now_ - version_known_at_ < options_.patience) return std::nullopt;
     note_hold_up(names_of(map, {node}) + " has not made and dropped what version " + std::to_string(map.version) + " of the map wants, and gets nothing before");
   }
-  return is_settled ? next_placement(map) : retargeted(map);
+  if (!is_settled) return retargeted(map);
+  // A split before a step does not wait for members to catch up: the step may be what helps.
+  const auto step = next_step(map, usable());
+  return step ? with_step(map, *step, wanted_logs_) : regrouped(map);
 }
 
-// A snapshot of a shared log has all partitions. If the log outgrows its limit while one is sent, the next one follows, and the
-// member may never catch up. Snapshots of single partitions are done sooner.
 bool membership_core::is_one_late(const std::vector<node_id>& voters) const {
   return std::ranges::any_of(voters, [&](node_id node) { return reports_.is_late(node, options_.lag_max, now_); });
 }
@@ -275,40 +254,10 @@ bool membership_core::have_most_caught_up(const std::vector<node_id>& voters) co
   return 2 * static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), has_caught_up)) > voters.size();
 }
 
-// The guests of unwanted hosts return first, one by one, so no partition is ever both a guest and a host. One log for all
-// partitions is written as `sharing`, which older nodes understand.
 std::optional<partition_map> membership_core::regrouped(const partition_map& map) const {
   if (wanted_logs_.version != map.version) return std::nullopt;
-  auto wanted = wanted_logs_.hosts;
-  for (std::uint32_t p = 0; p < wanted.size(); ++p)
-    if (is_one_late(map.placements[p].voters)) end_sharing(wanted, p);
-  const bool is_one = map.level >= leader_setting::level_min && std::ranges::count(wanted, partition_id{0}) == map.partitions;
-  if (!is_one && map.level < format_level_of_hosts) wanted.clear();
-  bool is_complete = true;
-  for (partition_id p{0}; p.value < map.partitions; ++p) {
-    const bool stays = !wanted.empty() && wanted[p.value] == host_of(map, p) && is_one == (map.sharing != 0);
-    if (!may_share_log(map, p) || stays) continue;
-    if (have_most_caught_up(map.placements[p.value].voters)) return with_return_of(map, p.value);
-    is_complete = false;
-  }
-  const auto sharing = is_one ? map.partitions - 1 : 0;
-  if (is_one) wanted.clear();
-  if (!is_complete || (wanted == map.hosts && sharing == map.sharing)) return std::nullopt;
-  auto later = map;
-  later.hosts = std::move(wanted);
-  later.sharing = sharing;
-  return later;
-}
-
-// Before a partition is moved, it gets its log to itself. That does not wait for members to catch up: the move may be what helps.
-std::optional<partition_map> membership_core::next_placement(const partition_map& map) {
-  auto step = next_step(map, usable());
-  if (!step) return regrouped(map);
-  for (partition_id p{0}; p.value < map.partitions; ++p)
-    if (may_share_log(map, p) && (map.sharing != 0 || step->partition == p || step->partition == host_of(map, p))) return with_return_of(map, p.value);
-  auto later = map;
-  later.placements[step->partition.value].target = std::move(step->replicas);
-  return later;
+  const auto lags = [&](const placement& held) { return is_one_late(held.voters); };
+  return with_hosts(map, hosts_for_older_nodes(map, wanted_logs_.hosts, lags), [&](const placement& held) { return have_most_caught_up(held.voters); });
 }
 
 // Formats grow in two versions of the map. By the first one every node notes on disk that its directory is not for older programs, and
@@ -363,31 +312,29 @@ std::optional<partition_map> membership_core::retargeted(const partition_map& ma
   const auto able = usable();
   // Who leads anew does not know yet who has been silent for how long.
   const bool is_new_here = now_ - led_since_ < options_.patience;
-  for (std::uint32_t p = 0; p < map.partitions; ++p) {
-    const auto& held = map.placements[p];
-    if (held.is_settled()) continue;
-    const auto is_hopeless = [&](node_id node) {
-      const bool is_new = !std::binary_search(held.voters.begin(), held.voters.end(), node);
-      return is_new && (!active.contains(node) || (!there.contains(node) && !is_new_here));
-    };
-    const bool is_left = std::any_of(held.target.begin(), held.target.end(), [&](node_id node) { return !active.contains(node); });
-    // A group that shrinks for a lower factor chooses again if a member that it keeps falls silent, or the factor is raised.
-    const auto is_unable = [&](node_id node) { return !able.contains(node) && !is_new_here; };
-    const bool is_shrinking = held.target.size() < held.voters.size() && std::ranges::all_of(held.voters, [&](node_id node) { return active.contains(node); });
-    const bool is_outdated = is_shrinking && (held.target.size() < map.replication_factor || std::ranges::any_of(held.target, is_unable));
-    if (!is_left && !is_outdated && std::none_of(held.target.begin(), held.target.end(), is_hopeless)) continue;
-    // As if nothing were under way, from those who vote and can stay.
-    auto later = map;
-    auto& next = later.placements[p];
-    next.target.clear();
-    const auto step = next_step_of(later, partition_id{p}, able);
-    auto target = step ? step->replicas : next.voters;
-    if (target == held.target) continue;
-    KAHUNA_SOMETIMES("routing.target_changed_under_way");
-    next.target = std::move(target);
-    return later;
-  }
-  return std::nullopt;
+  const auto partition = *changing_partition(map);
+  const auto& held = map.placements[partition.value];
+  const auto is_hopeless = [&](node_id node) {
+    const bool is_new = !std::binary_search(held.voters.begin(), held.voters.end(), node);
+    return is_new && (!active.contains(node) || (!there.contains(node) && !is_new_here));
+  };
+  const bool is_left = std::any_of(held.target.begin(), held.target.end(), [&](node_id node) { return !active.contains(node); });
+  // A group that shrinks for a lower factor chooses again if a member that it keeps falls silent, or the factor is raised.
+  const auto is_unable = [&](node_id node) { return !able.contains(node) && !is_new_here; };
+  const bool is_shrinking = held.target.size() < held.voters.size() && std::ranges::all_of(held.voters, [&](node_id node) { return active.contains(node); });
+  const bool is_outdated = is_shrinking && (held.target.size() < map.replication_factor || std::ranges::any_of(held.target, is_unable));
+  // The change is taken back, so that the guest can return before the next one.
+  const bool is_held_up = find_unjoined(map, partition, wanted_logs_).has_value();
+  if (!is_left && !is_outdated && !is_held_up && std::none_of(held.target.begin(), held.target.end(), is_hopeless)) return std::nullopt;
+  // As if nothing were under way, from those who vote and can stay.
+  auto later = map;
+  set_target(later, partition, {});
+  const auto step = is_held_up ? std::nullopt : next_step_of(later, partition, able);
+  const auto& target = step ? step->replicas : held.voters;
+  if (target == held.target) return std::nullopt;
+  KAHUNA_SOMETIMES("routing.target_changed_under_way");
+  set_target(later, partition, target);
+  return later;
 }
 
 // --- commands -----------------------------------------------------------------------------------------------------
@@ -706,7 +653,12 @@ void membership_core::check_invariants() const {
   const auto& newest = driver_.writing() ? driver_.writing() : map_;
   if (!newest) return;
   KAHUNA_CHECK(is_well_formed(*newest), describe());
-  KAHUNA_CHECK(std::count_if(newest->placements.begin(), newest->placements.end(), [](const placement& held) { return !held.is_settled(); }) <= 1, describe());
+  const auto changing = changing_partition(*newest);
+  for (partition_id p{0}; changing && p.value < newest->partitions; ++p) {
+    const bool is_changing = p == changing || host_of(*newest, p) == changing;
+    const auto& target = newest->placements[p.value].target;
+    KAHUNA_CHECK(is_changing ? target == newest->placements[changing->value].target : target.empty(), describe());
+  }
 }
 
 std::string membership_core::describe() const {

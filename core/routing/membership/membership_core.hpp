@@ -8,14 +8,14 @@
 //
 // Invariants:
 //   1. the map's version rises by one with each write, and a write replaces exactly the version that it was made from.
-//   2. at most one partition has a target; it becomes its voters only when the leader of its group, confirmed to be that after it was
+//   2. at most one log has a target (log_changes.hpp); it becomes its voters only when the leader of its group, confirmed to be that after it was
 //      asked, has said that these are the voters of a configuration that is committed, and nobody else is in it.
 //   3. a member goes only when all partitions are settled and no placement names it, so what it holds is nobody's quorum.
 //   4. a node gets a new replica only after it has reported that its replicas match the previous version of the map: what it had to drop is
 //      dropped, and what it acknowledged with that was sent before it is asked for anything new.
 //   5. a command that takes something away is refused where a partition would be left without a majority that answers.
-//   6. partition 0's voters change only while every other partition is known to have its own log, by the word of its leader there; and
-//      none shares a log again by an older version of the map.
+//   6. a guest has the voters of its host until it is known to have its own log, by the word of its leader there; and it shares
+//      no log again by an older version of the map.
 //   7. the cluster's format level rises only when every member that may hold something speaks the new one and has noted it on disk.
 //      A founder that was never started holds nothing: it is not waited for, and stays out if its program turns out to be older.
 //
@@ -32,6 +32,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/membership/group_order.hpp"
+#include "core/routing/membership/log_changes.hpp"
 #include "core/routing/membership/member_reports.hpp"
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_map.hpp"
@@ -48,12 +49,6 @@ struct membership_outcome {
 // --- inputs -------------------------------------------------------------------------------------------------------
 
 struct membership_tick {};
-
-// The hosts that are planned for this version of the map, in the form of partition_map::hosts.
-struct log_wish {
-  std::vector<partition_id> hosts{};
-  std::uint64_t version = 0;
-};
 
 struct command_asked {
   std::uint64_t token = 0;
@@ -83,7 +78,7 @@ struct membership_options : record_options {
   duration order_interval = std::chrono::milliseconds(100);   // between two orders for the same partition
   duration step_interval = std::chrono::milliseconds(50);     // between two partitions
   duration patience = std::chrono::seconds(10);               // with a node that is to get a replica, or could, and does not answer
-  duration lag_max = std::chrono::minutes(1);                 // of a member, while partitions share a log
+  duration lag_max = std::chrono::minutes(1);                 // of a member, until it counts as staying behind
   std::uint32_t election_timeout_ms = 0;                      // of the cluster
 };
 
@@ -109,7 +104,6 @@ class membership_core {
   std::optional<partition_map> next_version();
   std::optional<partition_map> retargeted(const partition_map& map) const;
   std::optional<partition_map> raised(const partition_map& map) const;
-  std::optional<partition_map> next_placement(const partition_map& map);
   std::optional<partition_map> without_ended_drains(const partition_map& map) const;
   bool is_one_late(const std::vector<node_id>& voters) const;
   bool have_most_caught_up(const std::vector<node_id>& voters) const;

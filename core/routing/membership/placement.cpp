@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/sorted_nodes.hpp"
+#include "core/routing/membership/older_logs.hpp"
 
 namespace kahuna::routing {
 
@@ -157,7 +158,7 @@ std::optional<placement_step> even_out(const view& now) {
       const auto left_in_log = (alike[replicas] - 1) % share;
       const std::pair cost((alike[next] % share == 0) - (left_in_log == 0), left_in_log);
       if (best && cost >= lowest) continue;
-      best = placement_step{partition_id{p}, std::move(next)};
+      best = placement_step{partition_id{p}, std::move(next), true};
       lowest = cost;
     }
     if (best) return best;
@@ -237,7 +238,7 @@ std::size_t steps_left(const partition_map& map) {
     later.placements[step->partition.value].voters = std::move(step->replicas);
     ++steps;
   }
-  return steps == 0 ? 0 : steps + map.sharing;
+  return steps == 0 ? 0 : steps + splits_for_older_nodes(map);
 }
 
 std::string names_of(const partition_map& map, const std::vector<node_id>& nodes) {

@@ -1,6 +1,6 @@
 // Where the replicas of partitions belong, and the next step on the way there. Pure.
 //
-// The order of what is done, one partition at a time:
+// The order of what is done, one step at a time:
 //   1. nobody who gives up what it holds holds anything;
 //   2. every partition has as many replicas as the replication factor asks for, or as there are members;
 //   3. no two replicas of a partition are in one zone where that can be helped;
@@ -21,6 +21,7 @@ namespace kahuna::routing {
 struct placement_step {
   partition_id partition;
   std::vector<node_id> replicas;  // that it is to have; sorted
+  bool is_evening = false;        // it serves only 4; otherwise all partitions with the same voters need such a step
 
   friend bool operator==(const placement_step&, const placement_step&) = default;
 };

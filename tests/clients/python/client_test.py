@@ -261,12 +261,6 @@ class Operations(unittest.TestCase):
 
 
 class Faults(unittest.TestCase):
-    @classmethod
-    def tearDownClass(cls) -> None:
-        # Leaders that still move would disturb the following tests.
-        if len(nodes.addresses) <= 3:
-            nodes.wait_until_settled()
-
     def test_other_nodes_are_found(self) -> None:
         db = after_discovery(lambda: kahuna.connect(nodes.addresses[0]), "found")
         self.addCleanup(db.close)

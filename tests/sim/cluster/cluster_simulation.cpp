@@ -98,7 +98,7 @@ node& cluster_simulation::victim() {
   if (world_.dice.chance(1, 2)) return any;
   const auto partition = partition_id{static_cast<std::uint32_t>(world_.dice.below(static_cast<std::uint64_t>(world_.options.partitions)))};
   for (auto& n : board_.nodes)
-    if (const auto* r = n->find_replica(partition); r != nullptr && !n->is_paused() && r->raft().role() == raft::role_kind::leader) return *n;
+    if (const auto* r = n->find_replica(partition); r != nullptr && !n->is_paused() && r->carrying_raft().role() == raft::role_kind::leader) return *n;
   return any;
 }
 
@@ -153,6 +153,10 @@ void cluster_simulation::inject_faults() {
   });
   if (!options.has_members()) world_.every(options.log_interval_ms, [this] { change_a_log(); });
   world_.every(options.member_interval_ms, [this] { changes_.want_something(); });
+  world_.every(options.upgrade_interval_ms, [this] {
+    const auto older = std::ranges::find_if(board_.nodes, [](const auto& n) { return n->is_up() && n->speaks() < format_level_max; });
+    if (older != board_.nodes.end()) (*older)->upgrade();
+  });
   world_.every(options.zone_interval_ms, [this] { changes_.move_to_another_zone(); });
   if (options.follows_plan) world_.every(1'500, [this] { change_leader_setting(); });
   restart_the_crashed();
@@ -320,7 +324,7 @@ void cluster_simulation::hang_a_disk() {
     for (const auto& n : board_.nodes) {
       const auto* known = n->find_replica(here.id());
       if (known == nullptr) continue;
-      const auto& members = known->raft().members();
+      const auto& members = known->carrying_raft().members();
       if (!are_enough(members.voters) || (members.is_joint() && !are_enough(members.outgoing))) return true;
     }
     return std::any_of(board_.nodes.begin(), board_.nodes.end(), [&](const auto& n) {
@@ -549,8 +553,8 @@ bool cluster_simulation::is_settled(const routing::partition_map& map, partition
   for (const auto& n : board_.nodes)
     if (const auto* r = n->find_replica(partition)) {
       holders.push_back(n->id());
-      is_led = is_led || r->raft().role() == raft::role_kind::leader;
-      const auto& members = r->raft().members();
+      is_led = is_led || r->carrying_raft().role() == raft::role_kind::leader;
+      const auto& members = r->carrying_raft().members();
       if (members.voters != held.voters || members.is_joint() || !members.learners.empty()) return false;
     }
   return is_led && held.is_settled() && holders == held.voters;

@@ -5,6 +5,7 @@
 
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
+#include "core/routing/shared_logs.hpp"
 #include "messages/codec/codec.hpp"
 #include "tests/sim/cluster/node.hpp"
 
@@ -131,6 +132,7 @@ void node_members::place() {
   if (!world_.follows_plan) {
     next.handovers.clear();
     next.wish = draw_wish();
+    next.wish->leaders = leaders_.all();
   }
   // As often as it likes under faults: so that more is done in little time.
   if (world_.is_faulty && !world_.follows_plan) next.move = kahuna::replica::choose_log_move(*map_, host_.id(), leaders_.all(), ++log_turn_);
@@ -228,10 +230,8 @@ void node_members::send_order(const routing::group_order& order) {
 }
 
 void node_members::on_order(node_id by, const routing::group_order& order) {
-  if (order.version < map_->version) return;
-  host_.post(world_.draw(1, 20), [this, by, order] {
-    if (auto* group = host_.find_replica(order.partition)) group->on_order(by, order);
-  });
+  if (order.version != map_->version) return;
+  if (auto* group = host_.find_replica(order.partition)) group->on_order(by, order, routing::moving_guests_of(*map_, order.partition));
 }
 
 void node_members::send_report(node_id to, const routing::group_report& report) {

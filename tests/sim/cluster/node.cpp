@@ -20,7 +20,7 @@ constexpr disk_pace_options disk_options{std::chrono::milliseconds(300), std::ch
 }  // namespace
 
 node::node(switchboard& board, int number, map_pointer formed, bool is_founder)
-    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces || board.w.options.has_standby), log_(board.w),
+    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.upgrade_interval_ms == 0 && (board.w.options.only_replaces || board.w.options.has_standby)), log_(board.w),
       directories_(board.w.options.never_started != 0 ? 0 : 1),
       clock_dice_(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)),
       reads_(~(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)), static_cast<std::uint64_t>(board.w.options.failed_read_one_in)),
@@ -50,6 +50,7 @@ void node::start() {
   const auto program = is_upgraded_ ? 3 : (life_ + static_cast<std::uint64_t>(number_)) % 4;
   const auto noted = remembered_->noted_level;
   speaks_ = program == 0 ? noted : program == 1 ? std::min(static_cast<format_level>(noted + 1), format_level_max) : format_level_max;
+  if (board_.w.options.upgrade_interval_ms != 0 && !is_upgraded_) speaks_ = std::max<format_level>(noted, format_level_max - 1);
   has_heard_time_ = false;
   begin_meetings();
   start_clock();
@@ -513,8 +514,8 @@ map_pointer form_simulated_cluster(const cluster_options& options, const std::st
   std::vector<std::pair<std::string, std::string>> founders;
   for (int i = 1; i <= options.nodes; ++i) founders.emplace_back(prefix + std::to_string(i), prefix + std::to_string(i) + ":1");
   const auto replicas = options.has_members() ? options.replication : options.nodes;
-  return std::make_shared<const routing::partition_map>(
-      routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas)));
+  const auto formed = routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas));
+  return std::make_shared<const routing::partition_map>(options.is_formed_as_planned ? kahuna::replica::formed_as_planned(formed) : formed);
 }
 
 }  // namespace kahuna::testing

@@ -196,7 +196,7 @@ class node {
   void watch_disk();
   bool read_disk();
   void tell_rooms();
-  void open_replica(partition_id partition, raft::configuration founders);
+  void open_replica(partition_id partition, const kahuna::replica::beginning& first);
   void open_replicas();
   void compare_with_map();
   // Tells the replicas of each other, as actors/partition/replica_host_actor.cpp does it.

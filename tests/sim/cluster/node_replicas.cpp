@@ -4,7 +4,6 @@
 
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
-#include "core/base/sorted_nodes.hpp"
 #include "tests/sim/cluster/node.hpp"
 
 namespace kahuna::testing {
@@ -25,8 +24,8 @@ std::vector<replica*> node::replicas() {
   return all;
 }
 
-void node::open_replica(partition_id partition, raft::configuration founders) {
-  replicas_[partition] = std::make_unique<replica>(*this, partition, std::move(founders));
+void node::open_replica(partition_id partition, const kahuna::replica::beginning& first) {
+  replicas_[partition] = std::make_unique<replica>(*this, partition, first);
 }
 
 // Returns the time by which all replicas have heard it.
@@ -42,13 +41,13 @@ std::int64_t node::tell_logs() {
 
 // What was recorded counts, and where nothing was, what the cluster was formed with.
 void node::open_replicas() {
+  const kahuna::replica::founding founding(*formed_, formed_->is_formed_as_planned);
   for (std::uint32_t p = 0; p < formed_->partitions; ++p) {
     const partition_id partition{p};
     const auto recorded = log_.is_hosted(partition);
-    const auto& founders = formed_->placements[p].voters;
-    const bool is_founder = is_founder_ && !recorded && holds(founders, id());
-    if (is_founder || recorded.value_or(false))
-      open_replica(partition, is_founder ? raft::configuration{founders, {}, {}} : raft::configuration{});
+    const auto founded = is_founder_ && !recorded ? founding.of(id(), partition) : std::nullopt;
+    if (founded || recorded.value_or(false))
+      open_replica(partition, founded ? *founded : kahuna::replica::beginning_of_added(*remembered_, id(), partition));
     else if (recorded)
       clear_data(partition);
   }
@@ -111,7 +110,7 @@ void node::take_recorded(partition_id partition, bool is_hosted) {
   hosting_->take_recorded(partition, is_hosted);
   if (is_hosted) {
     KAHUNA_SOMETIMES("replica.made");
-    open_replica(partition, {});
+    open_replica(partition, kahuna::replica::beginning_of_added(hosting_->map(), id(), partition));
     tell_logs();
     // Before it is sent anything.
     if (board_.w.is_faulty && board_.w.percent(board_.w.options.move_strike_percent))

@@ -95,7 +95,8 @@ void observer::goes_by(const routing::partition_map& map) {
   for (std::uint32_t p = 0; newest_map_ && p < map.partitions; ++p) {
     const auto& held = map.placements[p];
     if (!held.is_settled() || newest_map_->placements[p].is_settled()) continue;
-    const auto& known = configurations_[partition_id{p}];
+    // A guest that stays has changed with its host.
+    const auto& known = configurations_[routing::host_of(map, partition_id{p})];
     const auto is_settled = [&](const raft::configuration& last) { return last.voters == held.voters && !last.is_joint() && last.learners.empty(); };
     // A target may have been taken back before the group had begun.
     if (known.empty() ? newest_map_->placements[p].voters != held.voters : !is_settled(known.rbegin()->second))

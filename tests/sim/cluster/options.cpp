@@ -155,6 +155,8 @@ class option_drawer {
     o_.lag_interval_ms = choose_.sometimes("lagging_disks", {1, 2}, 50, 600);
     if (choose_.has("short_logs", 1, 3)) o_.log_bytes_max = choose_.number("short_logs", 1'000, 5'000);
     o_.disagrees_on_logs = choose_.has("disagreement", 1, 4);
+    if (kind_ == "members") o_.is_formed_as_planned = choose_.has("formed_as_planned", 1, 3);
+    if (kind_ == "members" && !o_.is_formed_as_planned) o_.upgrade_interval_ms = choose_.sometimes("upgrades", {1, 2}, 300, 3'000);
     // A host needs many moves to become a guest, and then a host again.
     if (o_.has_hosts) o_.faults_ms = choose_.number("duration", o_.faults_ms);
   }
@@ -194,6 +196,7 @@ class option_drawer {
   // A move raises revisions and drops the history, so only lists, counters and locks can be judged across it.
   void draw_standby() {
     o_.has_standby = true;
+    o_.upgrade_interval_ms = 0;
     o_.standby_clock_lag_ms = choose_.sometimes("standby_lag", {1, 3}, 100, 3'000);
     o_.cancel_interval_ms = choose_.sometimes("cancels", {1, 3}, 500, 3'000);
     o_.kill_interval_ms = choose_.sometimes("kills", {1, 3}, 500, 3'000);
@@ -283,6 +286,8 @@ std::string cluster_options::describe() const {
   if (follows_plan) out << "; leaders and logs follow the plan";
   if (verifies) out << "; replicas are verified";
   if (changes_factor) out << "; the replication factor changes";
+  if (is_formed_as_planned) out << "; formed as planned";
+  if (upgrade_interval_ms != 0) out << "; upgrades " << upgrade_interval_ms;
   if (is_formed_anew) out << "; formed anew";
   if (replaces_founder) out << "; a founder's disk is replaced";
   if (has_empty_founders) out << "; founders return empty";

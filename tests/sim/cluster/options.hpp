@@ -135,6 +135,9 @@ struct cluster_options {
   bool switches_early = false;    // the programs' addresses lead to the standby before the move has finished
   bool is_move_given_up = false;  // a move that is not decided when the faults end is cancelled
 
+  bool is_formed_as_planned = false;  // its guests begin in their hosts' logs
+  int upgrade_interval_ms = 0;        // not 0: all nodes begin with the previous release, and one is upgraded so often
+
   bool has_members() const { return replication != 0; }
   // Nodes compare by which data directories they know the others before they talk.
   bool has_introductions() const { return is_formed_anew || never_started != 0 || replaces_founder || loses_joining || has_empty_founders; }

@@ -24,6 +24,9 @@ raft::raft_options options_of(const cluster_options& given) {
   // As node/node_settings.cpp has them.
   options.lease_drift_bound = options.election_timeout / 5;
   options.held_up_min = options.election_timeout / 2;
+  // Shorter than there, so that a node that is gone holds up the snapshots for others only briefly.
+  options.silence_max = 5 * options.election_timeout;
+  options.reconnection_max = 3 * options.election_timeout;
   if (!given.has_small_bounds) return options;
   options.append_bytes_max = 400;
   options.inflight_appends_max = 4;
@@ -48,13 +51,14 @@ kv::manager_options manager_options_of(partition_id id, const cluster_options& g
 
 }  // namespace
 
-replica::replica(node& host, partition_id id, raft::configuration founders)
+replica::replica(node& host, partition_id id, const kahuna::replica::beginning& first)
     : host_(host), id_(id), world_(host.shared_world()), orders_(id) {
   const auto& options = world_.options;
   const auto unwritten = static_cast<std::size_t>(options.unwritten_bytes);
   auto opened = persistence::data_store::open(host.data(), id, [](const error& e) { KAHUNA_CHECK(false, e.message); }, {unwritten, unwritten / 5 + 1});
   KAHUNA_CHECK(opened.has_value());
   store_ = std::move(*opened);
+  if (const auto start = first.start_of_store(store_->applied_index())) store_->continue_after(*start);
   if (options.slice_keys != 0) store_->limit_index({static_cast<std::size_t>(options.slice_keys), 300});
   host.observe_own(store_->applied_stamp());
   driver_ = std::make_unique<kahuna::replica::log_driver>(driver_settings());
@@ -63,13 +67,13 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
                                                             prng(world_.dice.next()));
   auto& disk = host.log().visible(id);
   moves_ = std::make_unique<kahuna::replica::log_moves>(id, *driver_, *store_, disk);
-  exit_ = kahuna::replica::log_exit(kahuna::replica::is_shared_epoch(kahuna::replica::epoch_of(store_->applied_index())));
+  exit_ = kahuna::replica::log_exit(kahuna::replica::is_shared_epoch(kahuna::replica::epoch_of(store_->applied_index())), options_of(options).election_timeout);
   disk.applied_index = exit_.is_left() ? disk.start.index : store_->applied_index();
   disk.snapshot = exit_.is_left() ? raft::log_start{} : store_->snapshot();
   disk.cold_one_in = static_cast<std::uint64_t>(options.cold_one_in);
   log_ = disk;
-  if (founders.voters.empty() && disk.last_index() == log_index{}) promised_before_ = disk.state.term;
-  raft_ = std::make_unique<raft::raft_core>(host.id(), std::move(founders), options_of(options), disk.found(), disk, prng(world_.dice.next()),
+  if (first.founders.voters.empty() && disk.last_index() == log_index{}) promised_before_ = disk.state.term;
+  raft_ = std::make_unique<raft::raft_core>(host.id(), first.founders, first.applied_to(options_of(options)), disk.found(), disk, prng(world_.dice.next()),
                                             host.steady_now());
 }
 
@@ -100,7 +104,7 @@ void replica::step_raft(raft::raft_input input) {
   if (partition().fault()) return;
   const auto term = raft_->term();
   const auto commit_index = raft_->commit_index();
-  exit_.note_input(input);
+  exit_.note_input(input, host_.steady_now());
   raft_->step(std::move(input), host_.steady_now());
   raft_->check_invariants();
   KAHUNA_CHECK(raft_->term() >= term && raft_->commit_index() >= commit_index, raft_->describe());
@@ -124,7 +128,7 @@ void replica::honour_raft() {
     raft_->check_invariants();
     host_.take_replica_state(id_, ready);
     if (ready.configuration) host_.watch().is_in_force(id_, *ready.configuration);
-    if (auto report = orders_.take_news(ready); report && driver_->is_alone_at_home()) host_.members().send_report(report->to, report->report);
+    if (auto report = orders_.take_news(ready); report && driver_->leads_at_home()) host_.members().send_report(report->to, report->report);
     auto outputs = kahuna::replica::sort_out(id_, std::move(ready));
     if (outputs.write) {
       host_.watch().written(id_, *outputs.write, log_, raft_->role() == raft::role_kind::leader ? raft_->term() : term_id{});
@@ -151,7 +155,7 @@ void replica::honour_raft() {
       for (const auto& part : kahuna::replica::entries_of(id_, entry))
         host_.coordination().take_committed(part.partition, part.entry, world_.now());
     }
-    if (const auto ended = exit_.note_committed(outputs.events.committed)) raft_->step(*ended, host_.steady_now());
+    if (const auto ended = exit_.note_committed(outputs.events.committed, host_.steady_now())) raft_->step(*ended, host_.steady_now());
     for (const auto& [peer, bodies] : outputs.messages)
       for (const auto& body : bodies)
         if (const auto* vote = std::get_if<raft::vote_response>(&body); vote != nullptr && vote->is_granted && !vote->is_pre_vote)
@@ -378,6 +382,7 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
   if (!outputs.raft.is_empty())
     send(to_raft_, [this, outputs = std::move(outputs.raft)] {
       kahuna::replica::pass_on(outputs, [this](raft::raft_input input) { step_raft(std::move(input)); });
+      if (outputs.has_left) exit_.note_left();
       if (outputs.leaves) exit_.begin(*outputs.leaves, outputs.proposal_term, host_.steady_now());
       look_at_exit();
       settle_raft();
@@ -487,7 +492,7 @@ void replica::take_remote_answer(std::uint64_t token, kv::operation_response res
 // --- time ---------------------------------------------------------------------------------------------------------
 
 void replica::tick() {
-  step_raft(raft::tick{});
+  if (!exit_.rests(*raft_, host_.steady_now())) step_raft(raft::tick{});
   settle_raft();
   send(to_manager_, [this] { step_manager(kv::manager_tick{}); });
   if (++ticks_ % 4 != 0) return;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/kv/partition/partition_core.hpp"
+#include "core/replica/beginning.hpp"
 #include "core/replica/voter_changes.hpp"
 #include "core/replica/logs/log_exit.hpp"
 #include "core/replica/logs/log_moves.hpp"
@@ -28,8 +29,7 @@ class node;
 
 class replica {
  public:
-  // `founders`: without voters where the group is to be heard of first.
-  replica(node& host, partition_id id, raft::configuration founders);
+  replica(node& host, partition_id id, const kahuna::replica::beginning& first);
 
   // --- what comes from outside
   void take_operations(std::vector<kv::partition_request> requests);
@@ -41,7 +41,7 @@ class replica {
   void take_connection_lost(node_id peer);
   void tell_raft(raft::raft_input input);
   void transfer_leadership(node_id to, raft::handover_kind kind);
-  void on_order(node_id by, const routing::group_order& order);
+  void on_order(node_id by, const routing::group_order& order, const std::vector<partition_id>& guests);
   // What the disks of those that hold the partition mean for it.
   void take_room(const routing::partition_room& room, bool takes_snapshots);
   void tick();
@@ -69,6 +69,8 @@ class replica {
   // --- for whoever watches
   partition_id id() const { return id_; }
   const raft::raft_core& raft() const { return *raft_; }
+  // Of the log that carries its partition.
+  const raft::raft_core& carrying_raft() const { return holder() != nullptr ? *holder()->raft_ : *raft_; }
   const kv::partition_core& partition() const { return *core_; }
   const kv::transaction_manager_core& manager() const { return *manager_; }
   const raft::role_change& role() const { return driver_->role(); }  // of its log: the last that the partition heard

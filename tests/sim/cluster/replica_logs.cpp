@@ -40,7 +40,7 @@ void replica::join_shared_log(const kahuna::replica::leave_order& order) {
 
 void replica::return_to_own_log(partition_id partition, const raft::configuration& members) {
   send(to_partition_, [this, partition, members] {
-    if (raft_->members().voters != members.voters) return;
+    if (raft_->members().voters != members.voters || members.change_id < raft_->members().change_id) return;
     auto outputs = driver_->begin_to_return(partition, members, host_.stamp(), host_.steady_now());
     check_partition();
     honour(std::move(outputs));

@@ -8,11 +8,18 @@
 
 namespace kahuna::testing {
 
-void replica::on_order(node_id by, const routing::group_order& order) {
-  if (raft_->role() != raft::role_kind::leader) return;
-  exit_.note_change(order.version);
-  for (auto& input : orders_.take(by, order)) step_raft(std::move(input));
-  settle_raft();
+void replica::on_order(node_id by, const routing::group_order& order, const std::vector<partition_id>& guests) {
+  send(to_partition_, [this, by, order, guests] {
+    const bool is_prepared = driver_->prepare_to_change_voters(guests);
+    settle_partition();
+    if (!is_prepared) return;
+    send(to_raft_, [this, by, order] {
+      if (raft_->role() != raft::role_kind::leader) return;
+      exit_.note_change(order.version);
+      for (auto& input : orders_.take(by, order)) step_raft(std::move(input));
+      settle_raft();
+    });
+  });
 }
 
 void replica::note_second_life(const raft::message_body& body) {

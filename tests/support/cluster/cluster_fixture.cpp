@@ -140,7 +140,6 @@ void cluster::start(int node) {
   const auto& given = at(node).arguments;
   at(node).speaks_tls = std::find(given.begin(), given.end(), "--certs") != given.end();
   at(node).running.emplace(command(node), process_files{{}, log, log});
-  ++starts_;
 }
 
 void cluster::start_all() {
@@ -152,9 +151,7 @@ void cluster::start_all_and_wait() {
   start_all();
   const auto is_decided = [&] { return !are_all_running() || wait_ready(milliseconds(0)); };
   KAHUNA_CHECK(eventually(std::chrono::seconds(60), is_decided, milliseconds(20)), "the cluster is not ready after 60 s", last_words());
-  if (are_all_running() && is_to_settle()) settled_terms();
   KAHUNA_CHECK(are_all_running(), "a node has exited", last_words());
-  was_ready_ = true;
 }
 
 bool cluster::are_all_running() {
@@ -367,14 +364,6 @@ bool cluster::may_share_log() const {
   if (const auto logs = option_value("--logs"); !logs.empty()) return logs == "shared";
   const char* given = std::getenv("KAHUNA_LOGS");
   return given != nullptr ? std::string(given) == "shared" : config::node_options{}.shares_log;
-}
-
-bool cluster::is_to_settle() const {
-  if (options_.is_moving || option_value("--logs") == "own" || was_ready_ || starts_ != size()) return false;
-  const auto factor = option_value("--replication-factor");
-  const bool has_each_node_all = size() <= (factor.empty() ? 3 : std::stoi(factor));
-  const auto is_usual = [](const member& one) { return one.is_founder && one.program.empty(); };
-  return has_each_node_all && std::all_of(members_.begin(), members_.end(), is_usual);
 }
 
 // Only the plan itself is at rest: leaders may be even, and still on their way.

@@ -28,7 +28,6 @@ struct cluster_options {
   int nodes = 3;
   std::vector<std::string> node_arguments = {};  // further ones, the same for every node
   std::shared_ptr<network_lab> network = nullptr;  // the nodes are there; nothing: on loopback
-  bool is_moving = false;  // the test begins as soon as the nodes are ready, while leaders gather and logs join
 };
 
 // For tests that a change of leaders would fail: a leader stays leader while a busy machine pauses it for less than 3 s.
@@ -96,8 +95,6 @@ class cluster {
   void start(int node);
   void start_all();
   // Starts all that is down, waits until every node is ready, and fails the test where that takes longer than 60 s or a node exits.
-  // After its first start a cluster also settles, as in settled_terms(), unless it is moving or has own_logs. Restarts do not wait for
-  // that, and neither do clusters with other programs or in which a node lacks a partition.
   void start_all_and_wait();
 
   bool is_running(int node);
@@ -167,8 +164,6 @@ class cluster {
   std::map<int, int> led_by_node();
   // The value that the first node is given for this option, or "".
   std::string option_value(const std::string& name) const;
-  // Whether start_all_and_wait() is to wait until one node leads everything.
-  bool is_to_settle() const;
   // Whether a node sees every leader and every log where it belongs.
   bool is_settled(const cluster_view& seen) const;
   // Whether the nodes' options let partitions share a log.
@@ -179,8 +174,6 @@ class cluster {
   std::vector<member> members_;
   std::string administrator_;  // the folder of that certificate
   bool are_leaders_spread_ = false;
-  int starts_ = 0;  // of all nodes together
-  bool was_ready_ = false;
 };
 
 }  // namespace kahuna::testing

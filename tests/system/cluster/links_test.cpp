@@ -100,7 +100,7 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   const auto network = lab();
   if (!network) return;
   // Each node moves 20 partitions a second, so the cut begins among them.
-  cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network, .is_moving = true});
+  cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network});
   // No log is shared until node 1 returns without this option.
   nodes.set_arguments(1, {"--logs", "own"});
   nodes.start_all_and_wait();

@@ -122,7 +122,7 @@ CAF_TEST(an operator moves a leadership) {
 }
 
 CAF_TEST(leaders gather on one node under load and go with partition zero) {
-  cluster nodes({.node_arguments = slow_elections, .is_moving = true});
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   register_load load(nodes.endpoints(), undisturbed());
   load.start();

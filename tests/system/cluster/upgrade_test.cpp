@@ -309,8 +309,14 @@ void check_upgrade_of_five_nodes(int level) {
         CAF_FAIL("each counter should be " << count << ":\n" << listed);
   };
   serves();
-  for (int node = 1; node <= nodes.size(); ++node) {
+  for (int node = 1; node <= 5; ++node) {
     CAF_CHECK(has_level(nodes, node, level));
+    // Partitions are moving while the last node is upgraded, and while the level rises.
+    if (node == 5) {
+      const int added = nodes.add_node();
+      CAF_CHECK_EQUAL(nodes.run_cli(1, {"-e", "cluster add n6=" + nodes.endpoint(added)}).status, 0);
+      nodes.start(added);
+    }
     replace_program(nodes, node, "");
     serves();
     if (node != 3) continue;
@@ -350,6 +356,17 @@ CAF_TEST(data directories of released programs open without loss) {
 CAF_TEST(a cluster of the previous release is upgraded node by node under load) { check_upgrade(last_released_level()); }
 CAF_TEST(five nodes of the previous release are upgraded node by node under load) {
   check_upgrade_of_five_nodes(last_released_level());
+}
+CAF_TEST(founders of the previous release form a cluster with a newer one that was started first) {
+  const auto old = released_programs(last_released_level());
+  if (old.empty()) return;
+  cluster nodes;
+  nodes.start(1);
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return nodes.view(1).has_value(); }));
+  for (const int node : {2, 3}) nodes.set_program(node, old + "/kahuna-node");
+  nodes.start_all_and_wait();
+  CAF_CHECK(reaches_level(nodes, 1, last_released_level()));
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "formed", "together"}).status, 0);
 }
 CAF_TEST(clients of the previous release work with a new cluster) { check_released_client(last_released_level()); }
 

@@ -350,7 +350,7 @@ CAF_TEST(a node that can not listen says why) {
 }
 
 CAF_TEST(three nodes that start together log no warnings) {
-  cluster nodes({.is_moving = true});
+  cluster nodes;
   const auto began = steady_clock::now();
   nodes.start(1);
   // The others meet a node that listens, but is not ready.

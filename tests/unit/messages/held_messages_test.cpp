@@ -153,3 +153,11 @@ CAF_TEST(large requests that are passed on and their answers wait too) {
   CAF_CHECK(!held.next(0));
   CAF_CHECK_EQUAL(held.bytes(), 0u);
 }
+
+CAF_TEST(the question whether entries have arrived stays behind them while a heartbeat passes) {
+  held_messages held;
+  std::vector collected{append(1, 5, much), append(1, 6, 10), append(1, 7, 0), append(1, 5, 0), append(2, 7, 0)};
+  held.hold_back(collected, much);
+  CAF_CHECK_EQUAL(text_of(collected), "1:5 2:7 ");
+  CAF_CHECK_EQUAL(rest_of(held), "1:5 1:6 1:7 ");
+}

@@ -42,7 +42,7 @@ struct fixture {
         while (from->core().has_ready()) {
           is_quiet = false;
           auto ready = from->take_ready();
-          if (const auto ended = log_exit().note_committed(ready.committed)) from->step(*ended, now);
+          if (const auto ended = log_exit().note_committed(ready.committed, now)) from->step(*ended, now);
           if (!ready.committed.empty()) from->step(raft::applied{ready.committed.back().index}, now);
           for (auto& message : ready.messages) {
             const auto to = message.peer;
@@ -204,3 +204,25 @@ CAF_TEST(a log that begins anew is not taken over) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(a log that has ended rests until a replica campaigns) {
+  const auto timeout = raft::raft_options{}.election_timeout;
+  fixture group;
+  const auto& leader = group.leader().core();
+  const auto& follower = group.replicas[1]->core();
+  const auto now = group.now;
+  log_exit exit(false, timeout);
+  CAF_CHECK(!exit.rests(follower, now + 100 * timeout));
+  exit.note_committed({{term_id{1}, log_index{2}, raft::entry_kind::command, shared_bytes(replica::leave_payload())}}, now);
+  CAF_CHECK(!exit.rests(follower, now + 3 * timeout));
+  CAF_CHECK(exit.rests(follower, now + 5 * timeout));
+  CAF_CHECK(!exit.rests(leader, now + 5 * timeout));
+  CAF_CHECK(exit.rests(leader, now + 9 * timeout));
+
+  exit.note_input(raft::receive{{n3, raft::vote_request{term_id{2}, log_index{1}, term_id{1}, true}}}, now + 10 * timeout);
+  CAF_CHECK(!exit.rests(follower, now + 13 * timeout));
+  CAF_CHECK(exit.rests(follower, now + 15 * timeout));
+  exit.note_input(raft::snapshot_installed{}, now + 20 * timeout);
+  CAF_CHECK(!exit.rests(follower, now + 100 * timeout));
+  CAF_CHECK(log_exit(true, timeout).rests(follower, now));
+}

@@ -1,0 +1,26 @@
+// The logs of a partition map. A log has voters and a set of partitions: its host, whose number it bears, and its guests.
+#pragma once
+
+#include <vector>
+
+#include "core/routing/partition_map.hpp"
+
+namespace kahuna::routing {
+
+// From this level on, a cluster is formed in its planned logs, and a log keeps its guests while its voters change.
+inline constexpr format_level format_level_of_whole_logs = 9;
+
+// Returns the host of each partition.
+std::vector<partition_id> hosts_of(const partition_map& map);
+// `hosts` is by partition, or empty if each has its own log. One log for all is written as `sharing`, which older programs read.
+void set_hosts(partition_map& map, std::vector<partition_id> hosts);
+
+std::vector<partition_id> guests_of(const partition_map& map, partition_id host);
+
+// Whether a guest is to get its own log back. A guest that has a target together with its host stays.
+bool is_returning(const partition_map& map, partition_id partition);
+
+// Returns the guests that must be in the log of `host` before that log gets new voters. A change that was taken back has none.
+std::vector<partition_id> moving_guests_of(const partition_map& map, partition_id host);
+
+}  // namespace kahuna::routing

@@ -1,0 +1,35 @@
+#include "node/startup/formation_way.hpp"
+
+#include <cstdlib>
+#include <string_view>
+#include <utility>
+
+#include "core/replica/beginning.hpp"
+#include "node/recovery/damaged_data.hpp"
+
+namespace kahuna::node {
+
+namespace {
+
+// Variables that begin with KAHUNA_ are options.
+constexpr std::string_view variable = "FORMATION_OF_KAHUNA";
+constexpr std::string_view as_planned = "planned";
+
+}  // namespace
+
+void restart_to_form_like(const routing::partition_map& other) {
+  begin_anew(std::string(variable) + '=' + std::string(other.is_formed_as_planned ? as_planned : "own"));
+}
+
+std::optional<persistence::open_failure> form_as_restarted(const std::string& data_dir, persistence::identity& found,
+                                                           persistence::fatal_handler fatal) {
+  const char* way = std::getenv(std::string(variable).c_str());
+  if (way == nullptr || !found.is_founder || found.newest.version != 1) return std::nullopt;
+  auto first = way == as_planned ? replica::formed_as_planned(found.map) : found.map;
+  auto is_changed = persistence::data_directory::form_anew(data_dir, found, first, std::move(fatal));
+  if (auto* wrong = std::get_if<persistence::open_failure>(&is_changed)) return std::move(*wrong);
+  if (std::get<bool>(is_changed)) found.newest = std::move(first);
+  return std::nullopt;
+}
+
+}  // namespace kahuna::node
