@@ -117,7 +117,7 @@ endforeach()
 add_custom_target(examples DEPENDS ${example_programs})
 
 set(microbench DEPENDS core_partition connection persistence LINK benchmark::benchmark)
-kahuna_layer(microbench DIRECTORY cli/bench/micro ${microbench})
+kahuna_layer(microbench DIRECTORY tests/measurements/micro ${microbench})
 # Only where Google Benchmark is there, and only when it is asked for by name (scripts/microbench).
 find_package(benchmark QUIET)
 if(benchmark_FOUND)

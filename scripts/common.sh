@@ -128,11 +128,11 @@ build() {
     cmake --build "$directory" -j "$(nproc)" ${1:+--target "$@"} >&2 || die 1 "the build failed"
 }
 
-# build_peers DIRECTORY NAME…: builds these programs of cli/bench/peers.
+# build_peers DIRECTORY NAME…: builds these programs of tests/measurements/peers.
 build_peers() {
   local tool
   for tool in "${@:2}"; do
-    [[ $1/$tool -nt cli/bench/peers/$tool.cc && $1/$tool -nt cli/bench/peers/loadlib.h ]] ||
-      g++ -O2 -std=c++17 -o "$1/$tool" "cli/bench/peers/$tool.cc" -lrocksdb -lpthread
+    [[ $1/$tool -nt tests/measurements/peers/$tool.cc && $1/$tool -nt tests/measurements/peers/loadlib.h ]] ||
+      g++ -O2 -std=c++17 -o "$1/$tool" "tests/measurements/peers/$tool.cc" -lrocksdb -lpthread
   done
 }

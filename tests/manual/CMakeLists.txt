@@ -7,7 +7,7 @@ set(in_python ${Python3_EXECUTABLE} -B)
 
 kahuna_add_test(manual_links unit 300 COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${PROJECT_SOURCE_DIR})
 kahuna_add_test(manual_site unit 300 COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py)
-kahuna_add_test(manual_chart unit 300 COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/cli/bench/chart.py --check)
+kahuna_add_test(manual_chart unit 300 COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/tests/measurements/chart.py --check)
 kahuna_add_test(manual_scale_out unit 300 COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/scale_out_test.py)
 
 file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md

@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 from xml.etree import ElementTree
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cli/bench"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "measurements"))
 
 import quotas  # noqa: E402
 import scale_out  # noqa: E402

@@ -114,7 +114,9 @@ std::vector<fs::path> product_files() {
 }  // namespace
 
 CAF_TEST(every include points downwards) {
-  const auto files = product_files();
+  auto files = product_files();
+  for (const auto& entry : fs::directory_iterator(KAHUNA_SOURCE_DIR "/tests/measurements/micro"))
+    files.push_back(fs::relative(entry.path(), KAHUNA_SOURCE_DIR));
   for (const auto& file : files) {
     std::ifstream in(KAHUNA_SOURCE_DIR / file);
     for (const auto& what : includes_of(in)) {
@@ -127,7 +129,7 @@ CAF_TEST(every include points downwards) {
 
 CAF_TEST(a file has the namespace of its folder or of one above) {
   // core/base has the common names. The others have names of the first release, or extend the namespaces of the types that they encode.
-  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "cli/bench/micro/", "client/shell/",
+  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "client/shell/",
                                             "messages/wall_clock.hpp", "persistence/entry_codec.cpp", "actors/node_codec.cpp"};
   for (const auto& file : product_files()) {
     if (std::ranges::any_of(exceptions, [&](const auto& begin) { return file.string().starts_with(begin); })) continue;

@@ -1,5 +1,5 @@
 // A Raft group of three voters: one core is measured, and what the others say is made up.
-#include "cli/bench/micro/microbench.hpp"
+#include "tests/measurements/micro/microbench.hpp"
 
 #include <utility>
 #include <variant>

@@ -38,7 +38,7 @@ SLOW_MACHINE = ("--partition-threads", 0, "--heartbeat-interval", "500ms", "--el
 class Load(NamedTuple):
     title: str
     told: str  # the options of its program
-    peer: str = ""  # a program of cli/bench/peers, which takes the place of kahuna-bench
+    peer: str = ""  # a program of tests/measurements/peers, which takes the place of kahuna-bench
     needs_keys: bool = False
     is_hot: bool = False  # one partition serves it, so every cluster gets the clients of three nodes
     is_contended: bool = False  # see Round; every cluster gets the same clients too
@@ -282,4 +282,4 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     add("--clients", type=positive, default=32, help="clients for each node (default: %(default)s)")
     add("--partitions", type=positive, default=16, help="partitions of each cluster (default: %(default)s)")
     add("--port", type=positive, default=24000, help="the first port; each node takes four (default: %(default)s)")
-    add("--json", type=writable_file, metavar="FILE", help="save all rounds in this file, which cli/bench/chart.py can draw")
+    add("--json", type=writable_file, metavar="FILE", help="save all rounds in this file, which tests/measurements/chart.py can draw")

@@ -1,5 +1,5 @@
 // The codec: frames, as they go out and come in, and what an entry carries.
-#include "cli/bench/micro/microbench.hpp"
+#include "tests/measurements/micro/microbench.hpp"
 
 #include <vector>
 

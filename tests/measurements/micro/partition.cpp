@@ -1,5 +1,5 @@
 // A partition: evaluating writes, applying what is committed, reading.
-#include "cli/bench/micro/microbench.hpp"
+#include "tests/measurements/micro/microbench.hpp"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-// One load of cli/bench/clients.py: transactions|new-clients ADDRESSES SECONDS. It does what client_load.py does with asyncio.
+// One load of tests/measurements/clients.py: transactions|new-clients ADDRESSES SECONDS. It does what client_load.py does with asyncio.
 
 import { connect } from '../client/javascript/kahuna.js';
 

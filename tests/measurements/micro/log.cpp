@@ -1,5 +1,5 @@
 // Appending to the log on disk.
-#include "cli/bench/micro/microbench.hpp"
+#include "tests/measurements/micro/microbench.hpp"
 
 #include <utility>
 

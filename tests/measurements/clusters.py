@@ -98,7 +98,7 @@ def directory_mb(path: str) -> float:
 
 
 def peer_load(program: str, endpoints: str, told: str, clients: int, connections: int, seconds: int) -> Result:
-    """Runs one of the programs of cli/bench/peers. `told` can override the warm-up."""
+    """Runs one of the programs of tests/measurements/peers. `told` can override the warm-up."""
     found = report_of(done := run([program, "--warmup", WARMUP_S, *told.split(), "--clients", clients, "--conns", connections,
                                    "--duration", seconds, "--endpoints", endpoints]))
     if found["errs"]:

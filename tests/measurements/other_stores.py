@@ -23,7 +23,7 @@ def ask(port: int, question: bytes) -> bytes:
 
 
 class Store(Cluster):
-    tool = told = ""  # the program of cli/bench/peers, and its options
+    tool = told = ""  # the program of tests/measurements/peers, and its options
     batch_connections = 256
 
     @staticmethod

@@ -1,4 +1,4 @@
-"""One load of cli/bench/clients.py: INTERFACE transactions|new-clients ADDRESSES SECONDS.
+"""One load of tests/measurements/clients.py: INTERFACE transactions|new-clients ADDRESSES SECONDS.
 
 A transaction moves one unit between two of 1,000 accounts. A new client sets one key of a single bucket, so that one partition has to
 remember all of them.

@@ -19,7 +19,7 @@ from redis_protocol import REDIS_KEYS, KahunaRedis
 from turns import Contender, Results, median, rate_cell, ratio_cell, table, take_turns, warmed
 
 ONE_BUCKET = "--one-bucket 1"
-# For each operation: its name in cli/bench/peers, and a moderate rate.
+# For each operation: its name in tests/measurements/peers, and a moderate rate.
 OPERATIONS = {"set": ("put", 1000), "get": ("get", 2000)}
 ROWS = ("bare load", "library", "Redis port", "one bucket")
 

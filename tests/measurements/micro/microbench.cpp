@@ -1,4 +1,4 @@
-#include "cli/bench/micro/microbench.hpp"
+#include "tests/measurements/micro/microbench.hpp"
 
 #include <unistd.h>
 

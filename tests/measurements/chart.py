@@ -107,7 +107,7 @@ def main() -> None:
         if not options.check:
             path.write_bytes(chart)
         elif not path.exists() or path.read_bytes() != chart:
-            sys.exit(f"{path} does not show its figures; run cli/bench/chart.py")
+            sys.exit(f"{path} does not show its figures; run tests/measurements/chart.py")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What Kahuna costs at other sizes than those of cli/bench/compare.py: what scripts/scale runs.
+"""What Kahuna costs at other sizes than those of tests/measurements/compare.py: what scripts/scale runs.
 
 Partitions, nodes, keys; large values and what they do to small operations beside them; how long a node with many keys takes to start; what
 an idle partition costs. Every part prints a table of its own. Each figure is one run: compare within a table, on a quiet machine.
