@@ -1,6 +1,6 @@
 // One load of tests/measurements/clients.py: transactions|new-clients ADDRESSES SECONDS. It does what client_load.py does with asyncio.
 
-import { connect } from '../client/javascript/kahuna.js';
+import { connect } from '../../client/javascript/kahuna.js';
 
 const [work, addresses, seconds] = process.argv.slice(2);
 const callers = 8;
@@ -9,7 +9,7 @@ const db = connect(addresses);
 /** @param {number} end */
 const below = end => Math.floor(Math.random() * end);
 
-/** @param {import('../client/javascript/kahuna.js').Transaction} t */
+/** @param {import('../../client/javascript/kahuna.js').Transaction} t */
 async function transfer(t) {
   const first = below(1000);
   const accounts = [first, (first + 1 + below(999)) % 1000].sort((a, b) => a - b);
