@@ -4,36 +4,12 @@
 #include <chrono>
 #include <utility>
 
+#include "client/internal/answers.hpp"
 #include "client/internal/callbacks.hpp"
 #include "client/internal/machine.hpp"
 #include "client/internal/watch_state.hpp"
 
 namespace kahuna::client {
-
-namespace {
-
-// Runs a function on the client's thread, or calls `dropped` if it never will.
-class watch_timer {
- public:
-  watch_timer(std::function<void()> run, std::function<void()> dropped) : run_(std::move(run)), dropped_(std::move(dropped)) {}
-  watch_timer(const watch_timer&) = delete;
-  watch_timer& operator=(const watch_timer&) = delete;
-  ~watch_timer() {
-    if (!has_run_) dropped_();
-  }
-
-  void run() {
-    has_run_ = true;
-    run_();
-  }
-
- private:
-  std::function<void()> run_;
-  std::function<void()> dropped_;
-  bool has_run_ = false;
-};
-
-}  // namespace
 
 timestamp watch_position::moment() const {
   return stamps.empty() ? timestamp{} : *std::min_element(stamps.begin(), stamps.end());
@@ -82,19 +58,16 @@ void watch::state::ask(watch_request request) {
 
 // `timer`: the time for which the timer was set.
 void watch::state::look_after(duration pause, std::optional<instant> timer) {
-  const auto errand = std::make_shared<watch_timer>(
-      [weak = weak_from_this(), timer] {
-        const auto self = weak.lock();
-        if (self == nullptr) return;
-        const std::lock_guard guard(self->mutex_);
-        if (timer && self->look_at_ == timer) self->look_at_.reset();
-        self->deliver();
-        self->look();
-      },
-      [weak = weak_from_this()] {
-        if (const auto self = weak.lock()) self->close();
-      });
-  client_.run_later(pause, [errand] { errand->run(); });
+  const auto resume = surely_called<std::optional<error>>([weak = weak_from_this(), timer](const std::optional<error>& closed) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    if (closed) return self->close();
+    const std::lock_guard guard(self->mutex_);
+    if (timer && self->look_at_ == timer) self->look_at_.reset();
+    self->deliver();
+    self->look();
+  });
+  client_.run_later(pause, [resume] { resume(std::nullopt); });
 }
 
 std::optional<result<watch_batch>> watch::state::take() {
