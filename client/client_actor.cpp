@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/callback_table.hpp"
 #include "client/internal/callbacks.hpp"
 #include "client/internal/change_requests.hpp"
 #include "client/internal/client_beat.hpp"
@@ -17,7 +18,6 @@
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
-#include "core/base/empty_buffer.hpp"
 #include "messages/connection/broker_system.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
@@ -97,39 +97,6 @@ constexpr std::chrono::milliseconds hurried_tick_interval{20};
 constexpr std::chrono::seconds refused_pause{5};
 // Before one that has refused the password is: each time counts as a failure of that user.
 constexpr std::chrono::seconds refused_login_pause{30};
-
-// The callbacks of the requests under way. A request's token is its place here, which is used again after its answer.
-class callback_table {
- public:
-  using callback = std::function<void(kv::operation_response)>;
-
-  bool is_empty() const { return all_.empty(); }
-
-  std::uint64_t add(callback&& done) {
-    if (unused_.empty()) {
-      all_.push_back(std::move(done));
-      return all_.size() - 1;
-    }
-    const auto token = unused_.back();
-    unused_.pop_back();
-    all_[token] = std::move(done);
-    return token;
-  }
-
-  callback take(std::uint64_t token) {
-    auto done = std::exchange(all_.at(token), nullptr);
-    unused_.push_back(token);
-    if (unused_.size() == all_.size()) {
-      empty_buffer(all_);
-      empty_buffer(unused_);
-    }
-    return done;
-  }
-
- private:
-  std::vector<callback> all_;
-  std::vector<std::uint64_t> unused_;
-};
 
 struct client_state {
   static inline const char* name = "kahuna_client";
