@@ -14,7 +14,7 @@
 #include "client/internal/change_requests.hpp"
 #include "client/internal/client_beat.hpp"
 #include "client/internal/client_core.hpp"
-#include "client/internal/cluster_inquiry.hpp"
+#include "client/internal/cluster_inquiries.hpp"
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
@@ -125,11 +125,7 @@ struct client_state {
   std::deque<std::unique_ptr<messages::outbound_connection>> connections;  // by slot
   callback_table callbacks;
   std::vector<waiting_for_cluster> waiting;
-  struct inquiry {
-    cluster_inquiry progress;
-    std::function<void(result<cluster_overview>)> done;
-  };
-  std::vector<inquiry> inquiries;
+  cluster_inquiries inquiries;
   change_requests changes;
   std::function<void(error)> order_denied;  // of whoever has given the last order that has no reply of its own
   std::vector<bool> is_unreachable;  // by slot: its last attempt to connect failed, or its connection broke
@@ -174,10 +170,8 @@ void take_access_reply(self_pointer self, node_slot slot, messages::access_reply
     if (const auto denied = std::exchange(state.order_denied, nullptr)) self->run_callback(denied, std::move(*reply.refusal));
     return;
   }
-  const auto inquiry = std::find_if(state.inquiries.begin(), state.inquiries.end(), [&](const auto& i) { return i.progress.question().token == token; });
-  if (inquiry == state.inquiries.end()) return state.changes.reply_came(slot, token, std::move(*reply.refusal), now_of(self));
-  const auto done = std::move(inquiry->done);
-  state.inquiries.erase(inquiry);
+  const auto done = state.inquiries.take(token);
+  if (!done) return state.changes.reply_came(slot, token, std::move(*reply.refusal), now_of(self));
   self->run_callback(done, std::move(*reply.refusal));
 }
 
@@ -210,13 +204,7 @@ void relay_order(self_pointer self, node_slot through, node_id to, messages::nod
 }
 
 void take_cluster_reply(self_pointer self, node_slot slot, const messages::cluster_reply& reply) {
-  const auto& core = *self->state.core;
-  for (auto& [inquiry, done] : self->state.inquiries) {
-    inquiry.reply_came(slot, reply);
-    if (reply.token != inquiry.question().token || reply.node != core.node_at(slot)) continue;
-    for (const auto node : core.members_to_relay_to())
-      if (std::ranges::count(reply.alive, node) != 0 && inquiry.begin_relaying(node, slot)) relay_order(self, slot, node, inquiry.question());
-  }
+  for (const auto& [node, question] : self->state.inquiries.on_reply(slot, reply, *self->state.core)) relay_order(self, slot, node, question);
 }
 
 void take_replies(self_pointer self, node_slot slot, messages::client_replies replies) {
@@ -266,15 +254,15 @@ void tell_connected(self_pointer self) {
   self->run_callback(state.connection_changed, is_connected);
 }
 
-void ask_where_it_stands(self_pointer self, node_slot slot, cluster_inquiry& inquiry) {
+void ask_where_it_stands(self_pointer self, node_slot slot) {
   auto& state = self->state;
   auto& connection = *state.connections[slot];
   if (connection.has_room()) {
-    if (!inquiry.begin_asking(slot)) return;
-    connection.send(messages::frame_kind::cluster_request, inquiry.question());
-    connection.flush();
+    const auto due = state.inquiries.take_due(slot);
+    for (const auto& question : due) connection.send(messages::frame_kind::cluster_request, question);
+    if (!due.empty()) connection.flush();
   } else if (state.is_unreachable[slot]) {
-    inquiry.node_lost(slot);
+    state.inquiries.on_node_lost(slot);
   }
 }
 
@@ -299,7 +287,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
   events.opened = [=](const messages::welcome& said) {
     self->state.core->node_opened(slot, said, now_of(self));
     self->state.is_unreachable[slot] = false;
-    for (auto& inquiry : self->state.inquiries) ask_where_it_stands(self, slot, inquiry.progress);
+    ask_where_it_stands(self, slot);
     want_drain(self);
   };
   events.frame_came = [=](messages::frame_kind kind, std::string_view body) { return take_frame(self, slot, kind, body); };
@@ -308,7 +296,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
     self->state.core->node_lost(slot, loss.reason, loss.is_final, now_of(self));
     self->state.changes.node_lost(slot);
     self->state.is_unreachable[slot] = true;
-    for (auto& inquiry : self->state.inquiries) inquiry.progress.node_lost(slot);
+    self->state.inquiries.on_node_lost(slot);
     want_drain(self);
   };
   state.is_unreachable.push_back(false);
@@ -350,29 +338,14 @@ void settle_waiting(self_pointer self) {
 // Requires that the core's new slots have their connections: whoever is not known yet would not be waited for.
 void settle_inquiries(self_pointer self) {
   auto& state = self->state;
-  if (state.inquiries.empty()) return;
-  const auto now = now_of(self);
-  std::vector<client_state::inquiry> settled;
-  std::erase_if(state.inquiries, [&](client_state::inquiry& inquiry) {
-    const auto has_answered = [&](const routing::member& one) { return inquiry.progress.has_answered(one.id); };
-    const bool is_complete = state.core->map() && std::ranges::all_of(state.core->map()->members, has_answered);
-    if (!is_complete && !inquiry.progress.is_settled(state.connections.size(), now)) return false;
-    settled.push_back(std::move(inquiry));
-    return true;
-  });
-  const auto* refusal = state.core->refusal_of_any();
-  for (auto& inquiry : settled) {
-    const auto replies = inquiry.progress.replies();
-    if (state.core->map() && !replies.empty())
-      self->run_callback(inquiry.done, merge_views(*state.core->map(), replies));
-    else
-      self->run_callback(inquiry.done, refusal != nullptr ? *refusal : error{errc::unavailable, "no node answered in time"});
-  }
+  if (state.inquiries.is_empty()) return;
+  for (auto& [done, overview] : state.inquiries.take_settled(*state.core, state.connections.size(), now_of(self)))
+    self->run_callback(done, std::move(overview));
 }
 
 void hurry_if_due(self_pointer self) {
   auto& state = self->state;
-  const bool is_calm = !state.core->has_waiting() && state.changes.is_empty() && state.waiting.empty() && state.inquiries.empty();
+  const bool is_calm = !state.core->has_waiting() && state.changes.is_empty() && state.waiting.empty() && state.inquiries.is_empty();
   if (is_calm || std::exchange(state.is_hurried, true)) return;
   self->delayed_send(self, hurried_tick_interval, hurried_tick{});
 }
@@ -396,7 +369,7 @@ void honour(self_pointer self) {
     state.connections[slot]->stop();
     state.changes.node_lost(slot);
     state.is_unreachable[slot] = true;
-    for (auto& inquiry : state.inquiries) inquiry.progress.node_lost(slot);
+    state.inquiries.on_node_lost(slot);
   }
   if (ready.followed) state.changes.refuse_all(*ready.followed);
   send_changes(self);
@@ -478,9 +451,8 @@ void submit_inquiry(self_pointer self, cluster_submission& asked) {
   auto& state = self->state;
   messages::cluster_request question{state.next_token++, std::nullopt, asked.with_load, asked.with_activity};
   if (asked.described) question.described = partition_id{*asked.described};
-  client_state::inquiry inquiry{cluster_inquiry(question, now_of(self) + asked.patience), std::move(asked.done)};
-  for (node_slot slot = 0; slot < state.connections.size(); ++slot) ask_where_it_stands(self, slot, inquiry.progress);
-  state.inquiries.push_back(std::move(inquiry));
+  state.inquiries.add(question, now_of(self) + asked.patience, std::move(asked.done));
+  for (node_slot slot = 0; slot < state.connections.size(); ++slot) ask_where_it_stands(self, slot);
   want_drain(self);
 }
 
@@ -514,7 +486,7 @@ void stop(self_pointer self, stop_client& order) {
   state.core->close(why.message);
   honour(self);
   // A partial overview would call the nodes down that have not answered yet.
-  for (const auto& inquiry : std::exchange(state.inquiries, {})) self->run_callback(inquiry.done, why);
+  for (const auto& done : state.inquiries.take_all()) self->run_callback(done, why);
   state.changes.end_all();
   for (const auto& waiting : std::exchange(state.waiting, {})) self->run_callback(waiting.done, why);
   std::exchange(state.errands, {}).clear();
