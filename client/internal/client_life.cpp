@@ -135,6 +135,8 @@ void client::implementation::close() {
   if (own_session != nullptr) last = own_session->close();
   is_shut_down = true;
   for (auto& lane : lanes) {
+    // The lock puts the order after every accepted submission, and guards the handle against shut_down(). The order holds no
+    // callback, so an actor that has ended runs nothing under the lock when it drops the order.
     const std::lock_guard guard(lane.queue->mutex);
     caf::anon_send(lane.actor, stop_client{std::exchange(last, {}), session_end_timeout});
   }

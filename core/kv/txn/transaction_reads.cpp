@@ -152,6 +152,8 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line, std::s
 
   call c(purpose::read, t.header.id, partition, t.deadline);
   c.line = line;
+  // The mode does not imply `may_restart`. A script reads unconfirmed in both cases, but it cannot restart if earlier steps of
+  // its transaction have touched keys.
   const auto mode = t.is_promising ? reserve_mode::promised : t.whole ? reserve_mode::unconfirmed : reserve_mode::confirmed;
   if (!t.may_batch || (!t.is_reserving && reads.size() == 1))
     c.op = about(t, partition, std::move(reads.front()));
