@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/protobuf.hpp"
+
 namespace kahuna::kv {
 
 // A key as it was set last, or its deletion.
@@ -24,17 +26,8 @@ struct etcd_record {
 
   friend bool operator==(const etcd_record&, const etcd_record&) = default;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", key);
-    visit(2, "", value);
-    visit(3, "", create_revision);
-    visit(4, "", mod_revision);
-    visit(5, "", version);
-    visit(6, "", lease);
-    visit(7, "", lease_ttl);
-    visit(8, "", modified);
-  }
+  KAHUNA_PROTOBUF((1, key, ""), (2, value, ""), (3, create_revision, ""), (4, mod_revision, ""), (5, version, ""),
+                  (6, lease, ""), (7, lease_ttl, ""), (8, modified, ""))
 };
 
 // Reads the keys of a range as of a moment, in key order; or, with `after`, what has changed since then, in commit order. The
@@ -46,23 +39,13 @@ struct etcd_state_request {
   std::uint64_t after = 0;  // likewise; not 0: only changes after it
   std::uint64_t limit = 0;  // of keys as of a moment: at most so many; 0 = as many as a page holds
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", key);
-    visit(2, "", range_end);
-    visit(3, "", as_of);
-    visit(4, "", after);
-    visit(5, "", limit);
-  }
+  KAHUNA_PROTOBUF((1, key, ""), (2, range_end, ""), (3, as_of, ""), (4, after, ""), (5, limit, ""))
 };
 
 struct etcd_state_page {
   std::vector<etcd_record> records{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", records);
-  }
+  KAHUNA_PROTOBUF((1, records, ""))
 };
 
 // Sets and deletes keys, all in one revision.
@@ -75,11 +58,7 @@ struct etcd_replace_request {
   std::vector<etcd_record> records{};
   std::int64_t revision_min = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", records);
-    visit(2, "", revision_min);
-  }
+  KAHUNA_PROTOBUF((1, records, ""), (2, revision_min, ""))
 };
 
 }  // namespace kahuna::kv

@@ -4,16 +4,15 @@
 //     std::string key{};
 //     std::int64_t lease = 0;
 //
-//     template <class Visitor>
-//     void fields(Visitor& visit) {
-//       visit(1, "key", key);
-//       visit(3, "lease", lease);
-//     }
+//     KAHUNA_PROTOBUF((1, key), (3, lease, "leaseID"))
 //   };
 //
+// Each entry has a field's number, its member, and its name in JSON if that is not the member's. A field whose name is empty is
+// left out of JSON, and one whose number is `json_only` is left out of the bytes. Fields are written in the order of the list.
+//
 // A field is a bool, an integer, an enumeration, bytes (std::string) or text; or a std::vector, std::optional or
-// std::unique_ptr of these or of messages. In the latter two it may be absent, and is written even if it has its default. The
-// names are those of JSON. Unknown fields are skipped.
+// std::unique_ptr of these or of messages. In the latter two it may be absent, and is written even if it has its default.
+// Unknown fields are skipped.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +25,36 @@
 #include <utility>
 #include <vector>
 
+// Defines `fields(visit)`, which calls `visit(number, name, member)` for each entry.
+#define KAHUNA_PROTOBUF(...)                     \
+  template <class Visitor>                       \
+  void fields([[maybe_unused]] Visitor& visit) { \
+    __VA_OPT__(KAHUNA_VISIT_1(__VA_ARGS__))      \
+  }
+
+#define KAHUNA_FIRST_OF(first, ...) first
+#define KAHUNA_VISIT(number, member, ...) visit(number, KAHUNA_FIRST_OF(__VA_OPT__(__VA_ARGS__, ) #member), member);
+// A macro cannot call itself, so each entry has its own. A longer list does not compile until this chain is extended.
+#define KAHUNA_VISIT_1(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_2(__VA_ARGS__))
+#define KAHUNA_VISIT_2(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_3(__VA_ARGS__))
+#define KAHUNA_VISIT_3(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_4(__VA_ARGS__))
+#define KAHUNA_VISIT_4(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_5(__VA_ARGS__))
+#define KAHUNA_VISIT_5(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_6(__VA_ARGS__))
+#define KAHUNA_VISIT_6(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_7(__VA_ARGS__))
+#define KAHUNA_VISIT_7(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_8(__VA_ARGS__))
+#define KAHUNA_VISIT_8(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_9(__VA_ARGS__))
+#define KAHUNA_VISIT_9(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_10(__VA_ARGS__))
+#define KAHUNA_VISIT_10(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_11(__VA_ARGS__))
+#define KAHUNA_VISIT_11(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_12(__VA_ARGS__))
+#define KAHUNA_VISIT_12(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_13(__VA_ARGS__))
+#define KAHUNA_VISIT_13(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_14(__VA_ARGS__))
+#define KAHUNA_VISIT_14(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_15(__VA_ARGS__))
+#define KAHUNA_VISIT_15(field, ...) KAHUNA_VISIT field __VA_OPT__(KAHUNA_VISIT_16(__VA_ARGS__))
+#define KAHUNA_VISIT_16(field) KAHUNA_VISIT field
+
 namespace kahuna::protobuf {
+
+inline constexpr int json_only = 0;  // no field in the bytes can have this number
 
 // A protobuf `string`: plain text in JSON, unlike `bytes`.
 struct text {
@@ -60,6 +88,10 @@ template <class T>
 concept message = requires(T& t, detail::no_visitor& visit) { t.fields(visit); };
 template <class T>
 concept repeated = detail::is_vector<T>::value;
+// A flat message is nested only in JSON. In the bytes, its fields belong to the outer message, and their numbers begin at the
+// number of its entry there.
+template <class T>
+concept flat = T::is_flat;
 // A field that may be absent.
 template <class T>
 concept holder = detail::is_holder<T>::value;
@@ -82,7 +114,13 @@ class writer {
 
   template <class Field>
   void operator()(int number, std::string_view, const Field& field) {
-    put(number, field, false);
+    if (number == json_only) return;
+    if constexpr (flat<Field>) {
+      auto put_part = [&](int within, std::string_view, const auto& part) { put(number + within - 1, part, false); };
+      visit_fields(field, put_part);
+    } else {
+      put(number, field, false);
+    }
   }
 
   // Appends what `write` writes, after its length.
@@ -201,9 +239,13 @@ class reader {
 
   template <class Field>
   void operator()(int number, std::string_view, Field& field) {
-    if (is_taken_ || number != fields_.number()) return;
-    is_taken_ = true;
-    take(field);
+    if constexpr (flat<Field>) {
+      auto read_part = [&](int within, std::string_view name, auto& part) { (*this)(number + within - 1, name, part); };
+      if (number != json_only) field.fields(read_part);
+    } else if (!is_taken_ && number == fields_.number()) {
+      is_taken_ = true;
+      take(field);
+    }
   }
 
  private:

@@ -44,13 +44,7 @@ struct response_header {
   std::int64_t revision = 0;
   std::uint64_t raft_term = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "cluster_id", cluster_id);
-    visit(2, "member_id", member_id);
-    visit(3, "revision", revision);
-    visit(4, "raft_term", raft_term);
-  }
+  KAHUNA_PROTOBUF((1, cluster_id), (2, member_id), (3, revision), (4, raft_term))
 };
 
 struct key_value {
@@ -63,15 +57,7 @@ struct key_value {
 
   friend bool operator==(const key_value&, const key_value&) = default;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "create_revision", create_revision);
-    visit(3, "mod_revision", mod_revision);
-    visit(4, "version", version);
-    visit(5, "value", value);
-    visit(6, "lease", lease);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, create_revision), (3, mod_revision), (4, version), (5, value), (6, lease))
 };
 
 struct range_request {
@@ -89,22 +75,9 @@ struct range_request {
   std::int64_t min_create_revision = 0;
   std::int64_t max_create_revision = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "range_end", range_end);
-    visit(3, "limit", limit);
-    visit(4, "revision", revision);
-    visit(5, "sort_order", sort_order);
-    visit(6, "sort_target", sort_target);
-    visit(7, "serializable", serializable);
-    visit(8, "keys_only", keys_only);
-    visit(9, "count_only", count_only);
-    visit(10, "min_mod_revision", min_mod_revision);
-    visit(11, "max_mod_revision", max_mod_revision);
-    visit(12, "min_create_revision", min_create_revision);
-    visit(13, "max_create_revision", max_create_revision);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, range_end), (3, limit), (4, revision), (5, sort_order), (6, sort_target), (7, serializable),
+                  (8, keys_only), (9, count_only), (10, min_mod_revision), (11, max_mod_revision), (12, min_create_revision),
+                  (13, max_create_revision))
 };
 
 struct range_response {
@@ -113,13 +86,7 @@ struct range_response {
   bool more = false;
   std::int64_t count = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "kvs", kvs);
-    visit(3, "more", more);
-    visit(4, "count", count);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, kvs), (3, more), (4, count))
 };
 
 struct put_request {
@@ -130,26 +97,14 @@ struct put_request {
   bool ignore_value = false;
   bool ignore_lease = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "value", value);
-    visit(3, "lease", lease);
-    visit(4, "prev_kv", prev_kv);
-    visit(5, "ignore_value", ignore_value);
-    visit(6, "ignore_lease", ignore_lease);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, value), (3, lease), (4, prev_kv), (5, ignore_value), (6, ignore_lease))
 };
 
 struct put_response {
   std::optional<response_header> header{};
   std::optional<key_value> prev_kv{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "prev_kv", prev_kv);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, prev_kv))
 };
 
 struct delete_range_request {
@@ -157,12 +112,7 @@ struct delete_range_request {
   std::string range_end{};
   bool prev_kv = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "range_end", range_end);
-    visit(3, "prev_kv", prev_kv);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, range_end), (3, prev_kv))
 };
 
 struct delete_range_response {
@@ -170,12 +120,7 @@ struct delete_range_response {
   std::int64_t deleted = 0;
   std::vector<key_value> prev_kvs{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "deleted", deleted);
-    visit(3, "prev_kvs", prev_kvs);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, deleted), (3, prev_kvs))
 };
 
 struct compare {
@@ -190,18 +135,8 @@ struct compare {
   std::optional<std::int64_t> lease{};
   std::string range_end{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "result", result);
-    visit(2, "target", target);
-    visit(3, "key", key);
-    visit(4, "version", version);
-    visit(5, "create_revision", create_revision);
-    visit(6, "mod_revision", mod_revision);
-    visit(7, "value", value);
-    visit(8, "lease", lease);
-    visit(64, "range_end", range_end);
-  }
+  KAHUNA_PROTOBUF((1, result), (2, target), (3, key), (4, version), (5, create_revision), (6, mod_revision), (7, value),
+                  (8, lease), (64, range_end))
 };
 
 struct txn_request;
@@ -213,8 +148,7 @@ struct request_op {
   std::optional<delete_range_request> request_delete_range{};
   std::unique_ptr<txn_request> request_txn{};
 
-  template <class Visitor>
-  void fields(Visitor& visit);
+  KAHUNA_PROTOBUF((1, request_range), (2, request_put), (3, request_delete_range), (4, request_txn))
 };
 
 struct txn_request {
@@ -222,21 +156,8 @@ struct txn_request {
   std::vector<request_op> success{};
   std::vector<request_op> failure{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "compare", compare);
-    visit(2, "success", success);
-    visit(3, "failure", failure);
-  }
+  KAHUNA_PROTOBUF((1, compare), (2, success), (3, failure))
 };
-
-template <class Visitor>
-void request_op::fields(Visitor& visit) {
-  visit(1, "request_range", request_range);
-  visit(2, "request_put", request_put);
-  visit(3, "request_delete_range", request_delete_range);
-  visit(4, "request_txn", request_txn);
-}
 
 struct txn_response;
 
@@ -247,8 +168,7 @@ struct response_op {
   std::optional<delete_range_response> response_delete_range{};
   std::unique_ptr<txn_response> response_txn{};
 
-  template <class Visitor>
-  void fields(Visitor& visit);
+  KAHUNA_PROTOBUF((1, response_range), (2, response_put), (3, response_delete_range), (4, response_txn))
 };
 
 struct txn_response {
@@ -256,41 +176,21 @@ struct txn_response {
   bool succeeded = false;
   std::vector<response_op> responses{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "succeeded", succeeded);
-    visit(3, "responses", responses);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, succeeded), (3, responses))
 };
-
-template <class Visitor>
-void response_op::fields(Visitor& visit) {
-  visit(1, "response_range", response_range);
-  visit(2, "response_put", response_put);
-  visit(3, "response_delete_range", response_delete_range);
-  visit(4, "response_txn", response_txn);
-}
 
 struct compaction_request {
   std::int64_t revision = 0;
   bool physical = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "revision", revision);
-    visit(2, "physical", physical);
-  }
+  KAHUNA_PROTOBUF((1, revision), (2, physical))
 };
 
 // An answer with nothing but a header.
 struct empty_response {
   std::optional<response_header> header{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-  }
+  KAHUNA_PROTOBUF((1, header))
 };
 
 struct status_response {
@@ -304,18 +204,9 @@ struct status_response {
   std::vector<protobuf::text> errors{};
   std::int64_t db_size_in_use = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "version", version);
-    visit(3, "dbSize", db_size);
-    visit(4, "leader", leader);
-    visit(5, "raftIndex", raft_index);
-    visit(6, "raftTerm", raft_term);
-    visit(7, "raftAppliedIndex", raft_applied_index);
-    visit(8, "errors", errors);
-    visit(9, "dbSizeInUse", db_size_in_use);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, version), (3, db_size, "dbSize"), (4, leader), (5, raft_index, "raftIndex"),
+                  (6, raft_term, "raftTerm"), (7, raft_applied_index, "raftAppliedIndex"), (8, errors),
+                  (9, db_size_in_use, "dbSizeInUse"))
 };
 
 // --- leases
@@ -327,11 +218,7 @@ struct lease_grant_request {
   std::int64_t ttl = 0;  // in seconds
   std::int64_t id = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "TTL", ttl);
-    visit(2, "ID", id);
-  }
+  KAHUNA_PROTOBUF((1, ttl, "TTL"), (2, id, "ID"))
 };
 
 struct lease_grant_response {
@@ -339,12 +226,7 @@ struct lease_grant_response {
   std::int64_t id = 0;
   std::int64_t ttl = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "ID", id);
-    visit(3, "TTL", ttl);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, id, "ID"), (3, ttl, "TTL"))
 };
 
 struct lease_revoke_request {
@@ -354,12 +236,7 @@ struct lease_revoke_request {
   std::vector<std::string> keys{};
   std::optional<delete_range_request> range{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "ID", id);
-    visit(1000, "", keys);
-    visit(1001, "", range);
-  }
+  KAHUNA_PROTOBUF((1, id, "ID"), (1000, keys, ""), (1001, range, ""))
 };
 
 // Asks for a lease's time to live, or keeps it alive.
@@ -369,12 +246,7 @@ struct lease_request {
   // Not etcd's. Not 0: if the lease may have more keys than this, the answer is abridged.
   std::uint64_t keys_max = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "ID", id);
-    visit(2, "keys", keys);
-    visit(1000, "", keys_max);
-  }
+  KAHUNA_PROTOBUF((1, id, "ID"), (2, keys), (1000, keys_max, ""))
 };
 
 struct lease_keep_alive_response {
@@ -382,12 +254,7 @@ struct lease_keep_alive_response {
   std::int64_t id = 0;
   std::int64_t ttl = 0;  // 0: there is no such lease
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "ID", id);
-    visit(3, "TTL", ttl);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, id, "ID"), (3, ttl, "TTL"))
 };
 
 struct lease_time_to_live_response {
@@ -398,35 +265,21 @@ struct lease_time_to_live_response {
   std::vector<std::string> keys{};
   bool is_abridged = false;  // not etcd's: `keys` are two, and all keys of the lease lie between them or are one of them
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "ID", id);
-    visit(3, "TTL", ttl);
-    visit(4, "grantedTTL", granted_ttl);
-    visit(5, "keys", keys);
-    visit(1000, "", is_abridged);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, id, "ID"), (3, ttl, "TTL"), (4, granted_ttl, "grantedTTL"), (5, keys),
+                  (1000, is_abridged, ""))
 };
 
 struct lease_status {
   std::int64_t id = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "ID", id);
-  }
+  KAHUNA_PROTOBUF((1, id, "ID"))
 };
 
 struct lease_leases_response {
   std::optional<response_header> header{};
   std::vector<lease_status> leases{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "leases", leases);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, leases))
 };
 
 // --- watches
@@ -436,12 +289,7 @@ struct event {
   std::optional<key_value> kv{};
   std::optional<key_value> prev_kv{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "type", type);
-    visit(2, "kv", kv);
-    visit(3, "prev_kv", prev_kv);
-  }
+  KAHUNA_PROTOBUF((1, type), (2, kv), (3, prev_kv))
 };
 
 struct watch_response {
@@ -454,17 +302,8 @@ struct watch_response {
   bool fragment = false;
   std::vector<event> events{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "watch_id", watch_id);
-    visit(3, "created", created);
-    visit(4, "canceled", canceled);
-    visit(5, "compact_revision", compact_revision);
-    visit(6, "cancel_reason", cancel_reason);
-    visit(7, "fragment", fragment);
-    visit(11, "events", events);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, watch_id), (3, created), (4, canceled), (5, compact_revision), (6, cancel_reason),
+                  (7, fragment), (11, events))
 };
 
 }  // namespace kahuna::etcd

@@ -22,14 +22,7 @@ struct place {
   std::optional<std::int64_t> known{};  // the count of the whole range
   std::string last_taken{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", last);
-    visit(2, "", count);
-    visit(3, "", taken);
-    visit(4, "", known);
-    visit(5, "", last_taken);
-  }
+  KAHUNA_PROTOBUF((1, last, ""), (2, count, ""), (3, taken, ""), (4, known, ""), (5, last_taken, ""))
 };
 
 bool has_filters(const range_request& asked) {

@@ -55,22 +55,14 @@ struct logged_change {
   std::string key{};
   bool is_delete = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "delete", is_delete);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, is_delete, "delete"))
 };
 
 struct log_revision {
   std::uint64_t stamp = 0;  // commit timestamp of all versions of this revision
   std::vector<logged_change> changes{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "stamp", stamp);
-    visit(2, "changes", changes);
-  }
+  KAHUNA_PROTOBUF((1, stamp), (2, changes))
 };
 
 // Tells for each change of a revision whether a later one puts the key again, so that no deletion is reported: a txn may delete
@@ -80,10 +72,7 @@ std::vector<bool> put_again(const std::vector<logged_change>& changes);
 struct log_entry {
   std::vector<log_revision> revisions{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "revisions", revisions);
-  }
+  KAHUNA_PROTOBUF((1, revisions))
 };
 
 struct compaction {
@@ -97,12 +86,7 @@ struct compaction {
 
   friend bool operator==(const compaction&, const compaction&) = default;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "revision", revision);
-    visit(2, "swept", swept);
-    visit(3, "swept_changes", swept_changes);
-  }
+  KAHUNA_PROTOBUF((1, revision), (2, swept), (3, swept_changes))
 };
 
 }  // namespace kahuna::etcd

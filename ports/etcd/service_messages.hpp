@@ -17,17 +17,13 @@ using kahuna::etcd::response_header;
 using protobuf::text;
 
 struct empty_request {
-  template <class Visitor>
-  void fields(Visitor&) {}
+  KAHUNA_PROTOBUF()
 };
 
 struct range_stream_response {
   std::optional<kahuna::etcd::range_response> range_response{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "range_response", range_response);
-  }
+  KAHUNA_PROTOBUF((1, range_response))
 };
 
 // --- cluster and maintenance
@@ -38,24 +34,14 @@ struct member {
   std::vector<text> peer_urls{};
   std::vector<text> client_urls{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "ID", id);
-    visit(2, "name", name);
-    visit(3, "peerURLs", peer_urls);
-    visit(4, "clientURLs", client_urls);
-  }
+  KAHUNA_PROTOBUF((1, id, "ID"), (2, name), (3, peer_urls, "peerURLs"), (4, client_urls, "clientURLs"))
 };
 
 struct member_list_response {
   std::optional<response_header> header{};
   std::vector<member> members{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "members", members);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, members))
 };
 
 enum class alarm_action : std::int32_t { get = 0, activate = 1, deactivate = 2 };
@@ -64,28 +50,19 @@ constexpr std::array<std::string_view, 3> names_of(alarm_action) { return {"GET"
 struct alarm_request {
   alarm_action action = alarm_action::get;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "action", action);
-  }
+  KAHUNA_PROTOBUF((1, action))
 };
 
 struct move_leader_request {
   std::uint64_t target = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "targetID", target);
-  }
+  KAHUNA_PROTOBUF((1, target, "targetID"))
 };
 
 struct hash_request {
   std::int64_t revision = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "revision", revision);
-  }
+  KAHUNA_PROTOBUF((1, revision))
 };
 
 // The answer to Hash has only the first two fields.
@@ -95,22 +72,13 @@ struct hash_response {
   std::int64_t compact_revision = 0;
   std::int64_t hash_revision = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "hash", hash);
-    visit(3, "compact_revision", compact_revision);
-    visit(4, "hash_revision", hash_revision);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, hash), (3, compact_revision), (4, hash_revision))
 };
 
 struct snapshot_response {
   std::string blob{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(3, "blob", blob);
-  }
+  KAHUNA_PROTOBUF((3, blob))
 };
 
 // --- logins
@@ -119,33 +87,21 @@ struct authenticate_request {
   text name{};
   text password{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "password", password);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, password))
 };
 
 struct authenticate_response {
   std::optional<response_header> header{};
   text token{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "token", token);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, token))
 };
 
 struct auth_status_response {
   std::optional<response_header> header{};
   bool enabled = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "enabled", enabled);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, enabled))
 };
 
 // --- locks and elections
@@ -154,31 +110,20 @@ struct lock_request {
   std::string name{};
   std::int64_t lease = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "lease", lease);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, lease))
 };
 
 struct lock_response {
   std::optional<response_header> header{};
   std::string key{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "key", key);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, key))
 };
 
 struct unlock_request {
   std::string key{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-  }
+  KAHUNA_PROTOBUF((1, key))
 };
 
 struct leader_key {
@@ -187,13 +132,7 @@ struct leader_key {
   std::int64_t revision = 0;
   std::int64_t lease = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "key", key);
-    visit(3, "rev", revision);
-    visit(4, "lease", lease);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, key), (3, revision, "rev"), (4, lease))
 };
 
 struct campaign_request {
@@ -201,63 +140,40 @@ struct campaign_request {
   std::int64_t lease = 0;
   std::string value{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "lease", lease);
-    visit(3, "value", value);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, lease), (3, value))
 };
 
 struct campaign_response {
   std::optional<response_header> header{};
   std::optional<leader_key> leader{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "leader", leader);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, leader))
 };
 
 struct proclaim_request {
   std::optional<leader_key> leader{};
   std::string value{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "leader", leader);
-    visit(2, "value", value);
-  }
+  KAHUNA_PROTOBUF((1, leader), (2, value))
 };
 
 struct leader_request {
   std::string name{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-  }
+  KAHUNA_PROTOBUF((1, name))
 };
 
 struct leader_response {
   std::optional<response_header> header{};
   std::optional<key_value> kv{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "kv", kv);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, kv))
 };
 
 struct resign_request {
   std::optional<leader_key> leader{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "leader", leader);
-  }
+  KAHUNA_PROTOBUF((1, leader))
 };
 
 }  // namespace kahuna::web::etcd

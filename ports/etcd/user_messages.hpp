@@ -16,29 +16,20 @@ namespace kahuna::web::etcd {
 struct name_request {
   text name{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-  }
+  KAHUNA_PROTOBUF((1, name))
 };
 
 // Of RoleGet and RoleDelete.
 struct role_request {
   text role{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "role", role);
-  }
+  KAHUNA_PROTOBUF((1, role))
 };
 
 struct user_options {
   bool no_password = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "no_password", no_password);
-  }
+  KAHUNA_PROTOBUF((1, no_password))
 };
 
 struct user_add_request {
@@ -47,13 +38,7 @@ struct user_add_request {
   std::optional<user_options> options{};
   text hashed_password{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "password", password);
-    visit(3, "options", options);
-    visit(4, "hashedPassword", hashed_password);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, password), (3, options), (4, hashed_password, "hashedPassword"))
 };
 
 struct password_request {
@@ -61,34 +46,21 @@ struct password_request {
   text password{};
   text hashed_password{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "password", password);
-    visit(3, "hashedPassword", hashed_password);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, password), (3, hashed_password, "hashedPassword"))
 };
 
 struct grant_role_request {
   text user{};
   text role{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "user", user);
-    visit(2, "role", role);
-  }
+  KAHUNA_PROTOBUF((1, user), (2, role))
 };
 
 struct revoke_role_request {
   text name{};
   text role{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "role", role);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, role))
 };
 
 enum class permission_type : std::int32_t { read = 0, write = 1, read_write = 2 };
@@ -99,23 +71,14 @@ struct permission {
   std::string key{};
   std::string range_end{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "permType", type);
-    visit(2, "key", key);
-    visit(3, "range_end", range_end);
-  }
+  KAHUNA_PROTOBUF((1, type, "permType"), (2, key), (3, range_end))
 };
 
 struct grant_permission_request {
   text name{};
   std::optional<permission> granted{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "perm", granted);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, granted, "perm"))
 };
 
 struct revoke_permission_request {
@@ -123,23 +86,14 @@ struct revoke_permission_request {
   std::string key{};
   std::string range_end{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "role", role);
-    visit(2, "key", key);
-    visit(3, "range_end", range_end);
-  }
+  KAHUNA_PROTOBUF((1, role), (2, key), (3, range_end))
 };
 
 struct users_response {
   std::optional<response_header> header{};
   std::vector<text> users{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "users", users);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, users))
 };
 
 // Of UserGet and RoleList.
@@ -147,22 +101,14 @@ struct roles_response {
   std::optional<response_header> header{};
   std::vector<text> roles{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "roles", roles);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, roles))
 };
 
 struct permissions_response {
   std::optional<response_header> header{};
   std::vector<permission> permissions{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "header", header);
-    visit(2, "perm", permissions);
-  }
+  KAHUNA_PROTOBUF((1, header), (2, permissions, "perm"))
 };
 
 }  // namespace kahuna::web::etcd

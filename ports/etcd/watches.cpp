@@ -39,26 +39,14 @@ struct create_request {
   std::int64_t watch_id = 0;
   bool fragment = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "range_end", range_end);
-    visit(3, "start_revision", start_revision);
-    visit(4, "progress_notify", progress_notify);
-    visit(5, "filters", filters);
-    visit(6, "prev_kv", prev_kv);
-    visit(7, "watch_id", watch_id);
-    visit(8, "fragment", fragment);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, range_end), (3, start_revision), (4, progress_notify), (5, filters), (6, prev_kv),
+                  (7, watch_id), (8, fragment))
 };
 
 struct cancel_request {
   std::int64_t watch_id = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "watch_id", watch_id);
-  }
+  KAHUNA_PROTOBUF((1, watch_id))
 };
 
 struct watch_request {
@@ -66,12 +54,7 @@ struct watch_request {
   std::optional<cancel_request> cancel{};
   std::optional<empty_request> progress{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "create_request", create);
-    visit(2, "cancel_request", cancel);
-    visit(3, "progress_request", progress);
-  }
+  KAHUNA_PROTOBUF((1, create, "create_request"), (2, cancel, "cancel_request"), (3, progress, "progress_request"))
 };
 
 struct stream_request : watch_request {

@@ -17,6 +17,7 @@
 
 namespace kahuna::web::original {
 
+using protobuf::json_only;
 using protobuf::text;
 
 enum class durability : std::int64_t { ephemeral = 0, persistent = 1 };
@@ -72,20 +73,18 @@ constexpr std::span<const std::string_view> names_of(Enum) {
   return {};
 }
 
-// A time of its hybrid logical clock, which has the same two parts as a commit timestamp here.
+// A time of its hybrid logical clock, which has the same two parts as a commit timestamp here. It is an object in JSON,
+// and takes three field numbers of the message that has it.
 struct stamp {
+  static constexpr bool is_flat = true;
+
   std::int64_t node = 0;
   std::int64_t ms = 0;  // Unix time; 0: none
   std::int64_t counter = 0;
 
   friend auto operator<=>(const stamp&, const stamp&) = default;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "n", node);
-    visit(2, "l", ms);
-    visit(3, "c", counter);
-  }
+  KAHUNA_PROTOBUF((1, node, "n"), (2, ms, "l"), (3, counter, "c"))
 };
 
 // Chosen by the caller for a write in a transaction, and the same if it repeats the call. 0: none.
@@ -102,36 +101,6 @@ struct basic_answer {
   text served_from{};
 };
 
-namespace detail {
-
-template <class Visitor>
-concept json_visitor = Visitor::is_json;
-
-// In JSON an object, else three fields of the message.
-template <class Visitor>
-void visit_stamp(Visitor& visit, int first, std::string_view name, stamp& s) {
-  if constexpr (json_visitor<Visitor>) {
-    visit(first, name, s);
-  } else {
-    visit(first, "", s.node);
-    visit(first + 1, "", s.ms);
-    visit(first + 2, "", s.counter);
-  }
-}
-
-template <class Visitor>
-void visit_operation(Visitor& visit, int first, operation_id& id) {
-  visit(first, "operationIdHigh", id.high);
-  visit(first + 1, "operationIdLow", id.low);
-}
-
-template <class Visitor, class Field>
-void visit_in_json(Visitor& visit, std::string_view name, Field& field) {
-  if constexpr (json_visitor<Visitor>) visit(0, name, field);
-}
-
-}  // namespace detail
-
 // --- keys ---------------------------------------------------------------------------------------------------------
 
 struct set_request {
@@ -145,18 +114,9 @@ struct set_request {
   durability space = durability::ephemeral;
   operation_id operation{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "key", key);
-    visit(5, "value", value);
-    visit(6, "compareValue", compared_value);
-    visit(7, "compareRevision", compared_revision);
-    visit(8, "flags", flags);
-    visit(9, "expiresMs", expires_ms);
-    visit(10, "durability", space);
-    detail::visit_operation(visit, 13, operation);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, key), (5, value), (6, compared_value, "compareValue"),
+                  (7, compared_revision, "compareRevision"), (8, flags), (9, expires_ms, "expiresMs"),
+                  (10, space, "durability"), (13, operation.high, "operationIdHigh"), (14, operation.low, "operationIdLow"))
 };
 
 struct extend_request {
@@ -166,14 +126,8 @@ struct extend_request {
   durability space = durability::ephemeral;
   operation_id operation{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "key", key);
-    visit(5, "expiresMs", expires_ms);
-    visit(6, "durability", space);
-    detail::visit_operation(visit, 8, operation);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, key), (5, expires_ms, "expiresMs"), (6, space, "durability"),
+                  (8, operation.high, "operationIdHigh"), (9, operation.low, "operationIdLow"))
 };
 
 struct delete_request {
@@ -182,13 +136,8 @@ struct delete_request {
   durability space = durability::ephemeral;
   operation_id operation{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "key", key);
-    visit(5, "durability", space);
-    detail::visit_operation(visit, 7, operation);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, key), (5, space, "durability"), (7, operation.high, "operationIdHigh"),
+                  (8, operation.low, "operationIdLow"))
 };
 
 inline constexpr std::int64_t newest_revision = -1;
@@ -200,14 +149,8 @@ struct get_request {
   durability space = durability::ephemeral;
   stamp as_of{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "key", key);
-    visit(5, "revision", revision);
-    visit(6, "durability", space);
-    detail::visit_stamp(visit, 7, "readTimestamp", as_of);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, key), (5, revision), (6, space, "durability"),
+                  (7, as_of, "readTimestamp"))
 };
 
 // The answer to set, extend and delete.
@@ -216,15 +159,8 @@ struct write_answer : basic_answer<key_outcome> {
   stamp modified{};
   std::int64_t elapsed_ms = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "revision", revision);
-    detail::visit_stamp(visit, 4, "lastModified", modified);
-    visit(7, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, revision), (4, modified, "lastModified"), (7, elapsed_ms, ""),
+                  (json_only, reason))
 };
 
 // The `state` of existing keys.
@@ -237,34 +173,15 @@ struct exists_answer : basic_answer<key_outcome> {
   std::int64_t state = 0;
   std::int64_t elapsed_ms = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "revision", revision);
-    detail::visit_stamp(visit, 4, "expires", expires);
-    detail::visit_stamp(visit, 10, "lastModified", modified);
-    visit(13, "", state);
-    visit(14, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, revision), (4, expires), (10, modified, "lastModified"),
+                  (13, state, ""), (14, elapsed_ms, ""), (json_only, reason))
 };
 
 struct get_answer : exists_answer {
   std::optional<std::string> value{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "value", value);
-    visit(4, "revision", revision);
-    detail::visit_stamp(visit, 5, "expires", expires);
-    detail::visit_stamp(visit, 11, "lastModified", modified);
-    visit(14, "", state);
-    visit(15, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, value), (4, revision), (5, expires),
+                  (11, modified, "lastModified"), (14, state, ""), (15, elapsed_ms, ""), (json_only, reason))
 };
 
 // --- several keys in one call, each for itself --------------------------------------------------------------------
@@ -272,37 +189,22 @@ struct get_answer : exists_answer {
 struct set_many_request {
   std::vector<set_request> items{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "items", items);
-  }
+  KAHUNA_PROTOBUF((1, items))
 };
 
 struct delete_many_request {
   std::vector<delete_request> items{};
   operation_id operation{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "items", items);
-    detail::visit_operation(visit, 3, operation);
-  }
+  KAHUNA_PROTOBUF((1, items), (3, operation.high, "operationIdHigh"), (4, operation.low, "operationIdLow"))
 };
 
 struct written_item : write_answer {
   text key{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "key", key);
-    visit(4, "revision", revision);
-    detail::visit_stamp(visit, 5, "lastModified", modified);
-    visit(8, "durability", space);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, key), (4, revision), (5, modified, "lastModified"),
+                  (8, space, "durability"), (json_only, reason))
 };
 
 // Each item has a type of its own, besides that of the call.
@@ -313,13 +215,7 @@ struct write_many_answer : basic_answer<key_outcome> {
   std::vector<written_item> items{};
   std::int64_t elapsed_ms = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_in_json(visit, "type", type);
-    visit(1, "items", items);
-    visit(7, "timeElapsedMs", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((json_only, type), (1, items), (7, elapsed_ms, "timeElapsedMs"), (json_only, reason))
 };
 
 struct asked_item {
@@ -327,12 +223,7 @@ struct asked_item {
   std::optional<std::int64_t> revision{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "revision", revision);
-    visit(3, "durability", space);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, revision), (3, space, "durability"))
 };
 
 struct get_many_request {
@@ -340,44 +231,20 @@ struct get_many_request {
   std::vector<asked_item> items{};
   stamp as_of{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "items", items);
-    detail::visit_stamp(visit, 5, "readTimestamp", as_of);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, items), (5, as_of, "readTimestamp"))
 };
 
 struct got_item : get_answer {
   text key{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "type", type);
-    visit(2, "key", key);
-    visit(3, "durability", space);
-    visit(4, "value", value);
-    visit(5, "revision", revision);
-    detail::visit_stamp(visit, 6, "expires", expires);
-    detail::visit_stamp(visit, 12, "lastModified", modified);
-    visit(15, "", state);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, type), (2, key), (3, space, "durability"), (4, value), (5, revision), (6, expires),
+                  (12, modified, "lastModified"), (15, state, ""), (json_only, reason))
 };
 
 struct present_item : got_item {
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "type", type);
-    visit(2, "key", key);
-    visit(3, "durability", space);
-    visit(4, "revision", revision);
-    detail::visit_stamp(visit, 5, "expires", expires);
-    detail::visit_stamp(visit, 11, "lastModified", modified);
-    visit(14, "", state);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, type), (2, key), (3, space, "durability"), (4, revision), (5, expires), (11, modified, "lastModified"),
+                  (14, state, ""), (json_only, reason))
 };
 
 // `Item`: got_item or present_item.
@@ -394,14 +261,8 @@ struct read_many_answer : basic_answer<key_outcome> {
     return bytes;
   }
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_in_json(visit, "type", type);
-    visit(1, "servedFrom", served_from);
-    visit(2, "items", items);
-    detail::visit_in_json(visit, "timeElapsedMs", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((json_only, type), (1, served_from, "servedFrom"), (2, items), (json_only, elapsed_ms, "timeElapsedMs"),
+                  (json_only, reason))
 };
 
 // --- lists --------------------------------------------------------------------------------------------------------
@@ -412,13 +273,8 @@ struct bucket_request {
   durability space = durability::ephemeral;
   stamp as_of{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "prefixKey", prefix);
-    visit(5, "durability", space);
-    detail::visit_stamp(visit, 6, "readTimestamp", as_of);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, prefix, "prefixKey"), (5, space, "durability"),
+                  (6, as_of, "readTimestamp"))
 };
 
 struct scan_request {
@@ -426,12 +282,7 @@ struct scan_request {
   durability space = durability::ephemeral;
   stamp as_of{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "prefixKey", prefix);
-    visit(2, "durability", space);
-    detail::visit_stamp(visit, 3, "readTimestamp", as_of);
-  }
+  KAHUNA_PROTOBUF((1, prefix, "prefixKey"), (2, space, "durability"), (3, as_of, "readTimestamp"))
 };
 
 struct listed_item {
@@ -442,15 +293,7 @@ struct listed_item {
   stamp modified{};
   std::int64_t state = state_set;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "value", value);
-    visit(3, "revision", revision);
-    detail::visit_stamp(visit, 4, "expires", expires);
-    detail::visit_stamp(visit, 10, "lastModified", modified);
-    visit(13, "", state);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, value), (3, revision), (4, expires), (10, modified, "lastModified"), (13, state, ""))
 };
 
 struct bucket_answer : basic_answer<key_outcome> {
@@ -462,23 +305,11 @@ struct bucket_answer : basic_answer<key_outcome> {
     return bytes;
   }
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "items", items);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, items), (json_only, reason))
 };
 
 struct scan_answer : bucket_answer {
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_in_json(visit, "servedFrom", served_from);
-    visit(1, "type", type);
-    visit(2, "items", items);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((json_only, served_from, "servedFrom"), (1, type), (2, items), (json_only, reason))
 };
 
 // --- locks --------------------------------------------------------------------------------------------------------
@@ -489,13 +320,7 @@ struct lock_request {
   std::int64_t expires_ms = 0;
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "resource", resource);
-    visit(2, "owner", owner);
-    visit(3, "expiresMs", expires_ms);
-    visit(4, "durability", space);
-  }
+  KAHUNA_PROTOBUF((1, resource), (2, owner), (3, expires_ms, "expiresMs"), (4, space, "durability"))
 };
 
 struct unlock_request {
@@ -503,35 +328,20 @@ struct unlock_request {
   std::optional<std::string> owner{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "resource", resource);
-    visit(2, "owner", owner);
-    visit(3, "durability", space);
-  }
+  KAHUNA_PROTOBUF((1, resource), (2, owner), (3, space, "durability"))
 };
 
 struct lock_answer : basic_answer<lock_outcome> {
   std::int64_t token = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "fencingToken", token);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, token, "fencingToken"), (json_only, reason))
 };
 
 struct holder_request {
   text resource{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "resource", resource);
-    visit(2, "durability", space);
-  }
+  KAHUNA_PROTOBUF((1, resource), (2, space, "durability"))
 };
 
 struct holder_answer : basic_answer<lock_outcome> {
@@ -539,31 +349,19 @@ struct holder_answer : basic_answer<lock_outcome> {
   stamp expires{};
   std::int64_t token = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "owner", owner);
-    detail::visit_stamp(visit, 4, "expires", expires);
-    visit(7, "fencingToken", token);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, owner), (4, expires), (7, token, "fencingToken"),
+                  (json_only, reason))
 };
 
 // --- others -------------------------------------------------------------------------------------------------------
 
 struct any_request {
-  template <class Visitor>
-  void fields(Visitor&) {}
+  KAHUNA_PROTOBUF()
 };
 
 // The answer to calls that have no result.
 struct plain_answer : basic_answer<key_outcome> {
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(2, "type", type);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((2, type), (json_only, reason))
 };
 
 }  // namespace kahuna::web::original

@@ -11,10 +11,7 @@ namespace kahuna::web::original {
 struct sequence_request {
   text name{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-  }
+  KAHUNA_PROTOBUF((1, name))
 };
 
 struct create_sequence_request {
@@ -23,24 +20,14 @@ struct create_sequence_request {
   std::optional<std::int64_t> increment{};  // protocol buffers leave out a 0
   std::optional<std::int64_t> max{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "initialValue", initial);
-    visit(3, "increment", increment);
-    visit(4, "maxValue", max);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, initial, "initialValue"), (3, increment), (4, max, "maxValue"))
 };
 
 struct next_value_request {
   text name{};
   text idempotency_key{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "idempotencyKey", idempotency_key);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, idempotency_key, "idempotencyKey"))
 };
 
 struct reserve_request {
@@ -48,12 +35,7 @@ struct reserve_request {
   std::int64_t count = 0;
   text idempotency_key{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "count", count);
-    visit(3, "idempotencyKey", idempotency_key);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, count), (3, idempotency_key, "idempotencyKey"))
 };
 
 struct sequence_entry {
@@ -67,18 +49,8 @@ struct sequence_entry {
   stamp created{};
   stamp updated{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "currentValue", current);
-    visit(3, "initialValue", initial);
-    visit(4, "increment", increment);
-    visit(5, "maxValue", max);
-    visit(6, "revision", revision);
-    visit(7, "durability", space);
-    detail::visit_stamp(visit, 8, "createdAt", created);
-    detail::visit_stamp(visit, 11, "updatedAt", updated);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, current, "currentValue"), (3, initial, "initialValue"), (4, increment), (5, max, "maxValue"),
+                  (6, revision), (7, space, "durability"), (8, created, "createdAt"), (11, updated, "updatedAt"))
 };
 
 struct sequence_answer : basic_answer<sequence_outcome> {
@@ -86,15 +58,8 @@ struct sequence_answer : basic_answer<sequence_outcome> {
   std::int64_t revision = 0;
   std::int64_t elapsed_ms = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "sequence", sequence);
-    visit(4, "revision", revision);
-    visit(5, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, sequence), (4, revision), (5, elapsed_ms, ""),
+                  (json_only, reason))
 };
 
 struct sequence_allocation {
@@ -104,28 +69,14 @@ struct sequence_allocation {
   std::int64_t count = 0;
   std::int64_t revision = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "start", first);
-    visit(3, "end", last);
-    visit(4, "count", count);
-    visit(5, "revision", revision);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, first, "start"), (3, last, "end"), (4, count), (5, revision))
 };
 
 struct allocation_answer : basic_answer<sequence_outcome> {
   std::optional<sequence_allocation> allocation{};
   std::int64_t elapsed_ms = 0;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "allocation", allocation);
-    visit(4, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, allocation), (4, elapsed_ms, ""), (json_only, reason))
 };
 
 }  // namespace kahuna::web::original

@@ -17,22 +17,14 @@ struct named_parameter {
   text name{};  // with its @
   std::optional<text> value{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", name);
-    visit(2, "value", value);
-  }
+  KAHUNA_PROTOBUF((1, name, "key"), (2, value))
 };
 
 struct script_request {
   std::string script{};
   std::vector<named_parameter> parameters{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(2, "script", script);
-    visit(3, "parameters", parameters);
-  }
+  KAHUNA_PROTOBUF((2, script), (3, parameters))
 };
 
 struct result_item {
@@ -42,14 +34,7 @@ struct result_item {
   stamp expires{};
   stamp modified{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "value", value);
-    visit(3, "revision", revision);
-    detail::visit_stamp(visit, 4, "expires", expires);
-    detail::visit_stamp(visit, 7, "lastModified", modified);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, value), (3, revision), (4, expires), (7, modified, "lastModified"))
 };
 
 struct script_answer : basic_answer<key_outcome> {
@@ -64,14 +49,7 @@ struct script_answer : basic_answer<key_outcome> {
     return bytes;
   }
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(4, "values", values);
-    visit(5, "", elapsed_ms);
-    visit(3, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (4, values), (5, elapsed_ms, ""), (3, reason))
 };
 
 // --- transactions -------------------------------------------------------------------------------------------------
@@ -83,34 +61,20 @@ struct start_request {
   std::int64_t timeout_ms = 0;
   stamp as_of{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(2, "lockingType", mode);
-    visit(3, "timeout", timeout_ms);
-    detail::visit_stamp(visit, 8, "readTimestamp", as_of);
-  }
+  KAHUNA_PROTOBUF((2, mode, "lockingType"), (3, timeout_ms, "timeout"), (8, as_of, "readTimestamp"))
 };
 
 struct start_answer : basic_answer<key_outcome> {
   stamp transaction{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    detail::visit_stamp(visit, 3, "transactionId", transaction);
-    detail::visit_in_json(visit, "reason", reason);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, transaction, "transactionId"), (json_only, reason))
 };
 
 // A commit or a rollback.
 struct end_request {
   stamp transaction{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 2, "transactionId", transaction);
-  }
+  KAHUNA_PROTOBUF((2, transaction, "transactionId"))
 };
 
 struct key_lock_request {
@@ -118,22 +82,14 @@ struct key_lock_request {
   text key{};
   durability space = durability::ephemeral;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "key", key);
-    visit(6, "durability", space);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, key), (6, space, "durability"))
 };
 
 // All that is read of the requests that lock a bucket or a range, and of those that release a lock.
 struct within_transaction {
   stamp transaction{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"))
 };
 
 // --- ranges -------------------------------------------------------------------------------------------------------
@@ -150,42 +106,22 @@ struct range_request {
   durability space = durability::ephemeral;
   std::optional<text> cursor{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    detail::visit_stamp(visit, 1, "transactionId", transaction);
-    visit(4, "prefix", prefix);
-    visit(5, "startKey", start);
-    visit(6, "startInclusive", is_start_included);
-    visit(7, "endKey", end);
-    visit(8, "endInclusive", is_end_included);
-    visit(9, "limit", limit);
-    detail::visit_stamp(visit, 10, "readTimestamp", as_of);
-    visit(13, "durability", space);
-    detail::visit_in_json(visit, "cursor", cursor);
-  }
+  KAHUNA_PROTOBUF((1, transaction, "transactionId"), (4, prefix), (5, start, "startKey"),
+                  (6, is_start_included, "startInclusive"), (7, end, "endKey"), (8, is_end_included, "endInclusive"),
+                  (9, limit), (10, as_of, "readTimestamp"), (13, space, "durability"), (json_only, cursor))
 };
 
 struct range_answer : bucket_answer {
   std::optional<text> cursor{};
   bool has_more = false;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    bucket_answer::fields(visit);
-    visit(4, "nextCursor", cursor);
-    visit(5, "hasMore", has_more);
-  }
+  KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, items), (json_only, reason), (4, cursor, "nextCursor"),
+                  (5, has_more, "hasMore"))
 };
 
 // A message of GetByRangeStream.
 struct range_page : range_answer {
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "", type);
-    visit(2, "", items);
-    visit(3, "", cursor);
-    visit(4, "", has_more);
-  }
+  KAHUNA_PROTOBUF((1, type, ""), (2, items, ""), (3, cursor, ""), (4, has_more, ""))
 };
 
 }  // namespace kahuna::web::original

@@ -18,20 +18,13 @@ struct etcd_login {
   std::string name{};
   std::string password{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "name", name);
-    visit(2, "password", password);
-  }
+  KAHUNA_PROTOBUF((1, name), (2, password))
 };
 
 struct etcd_token {
   std::string token{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(2, "token", token);
-  }
+  KAHUNA_PROTOBUF((2, token))
 };
 
 struct etcd_watch {
@@ -40,22 +33,13 @@ struct etcd_watch {
   std::int64_t start_revision = 0;
   bool prev_kv = true;
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "key", key);
-    visit(2, "range_end", range_end);
-    visit(3, "start_revision", start_revision);
-    visit(6, "prev_kv", prev_kv);
-  }
+  KAHUNA_PROTOBUF((1, key), (2, range_end), (3, start_revision), (6, prev_kv))
 };
 
 struct etcd_watch_order {
   std::optional<etcd_watch> create{};
 
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "create_request", create);
-  }
+  KAHUNA_PROTOBUF((1, create, "create_request"))
 };
 
 }  // namespace

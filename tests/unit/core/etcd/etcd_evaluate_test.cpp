@@ -87,7 +87,34 @@ std::string names_in(const range_response& answer) {
   return names + (answer.more ? "+" : "") + " of " + std::to_string(answer.count);
 }
 
+struct flat_pair {
+  static constexpr bool is_flat = true;
+
+  std::int64_t first = 0;
+  std::int64_t second = 0;
+
+  KAHUNA_PROTOBUF((1, first), (2, second))
+};
+
+struct with_flat_pairs {
+  flat_pair sent{};
+  flat_pair unsent{};
+  std::int64_t unsent_number = 0;
+
+  KAHUNA_PROTOBUF((4, sent), (protobuf::json_only, unsent), (protobuf::json_only, unsent_number))
+};
+
 }  // namespace
+
+CAF_TEST(a flat message has a number for each field and fields for JSON have none) {
+  const std::string bytes = "\x20\x07\x28\x08";  // 4: 7, 5: 8
+  CAF_CHECK_EQUAL(protobuf::encode(with_flat_pairs{{7, 8}, {1, 2}, 3}), bytes);
+  const auto read = protobuf::decode<with_flat_pairs>("\x08\x09" + bytes);  // 1: 9
+  CAF_REQUIRE(read.has_value());
+  CAF_CHECK_EQUAL(read->sent.first, 7);
+  CAF_CHECK_EQUAL(read->sent.second, 8);
+  CAF_CHECK_EQUAL(read->unsent.second, 0);
+}
 
 CAF_TEST(messages have the bytes that etcd writes) {
   // From protoc: key: "k" value: "v" lease: 300 prev_kv: true
