@@ -1,32 +1,27 @@
-// The requests that wait for changes of a key, bucket, prefix or lock.
+// The requests that wait for changes of a key, bucket, prefix or lock, and the changes that they have not been sent.
 //
 // Owned by the change feed. A written key costs one look-up for each watched kind of range, and for each length of watched
 // prefixes.
 //
-// Invariants:
-//   1. a wait is in exactly one range, and a range has at least one wait.
-//   2. applied changes that a range's waits have not been sent have stamps from `changed_from` on, except for expiries not
-//      noted yet.
+// Invariant: applied changes that a range's waits have not been sent have stamps from `changed_from` on, except for expiries
+// not noted yet.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
-#include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "core/api/coordination_operation.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/time.hpp"
+#include "core/kv/coordination/basic_watch_table.hpp"
 
 namespace kahuna::kv {
 
@@ -38,39 +33,41 @@ inline constexpr duration reply_margin = std::chrono::milliseconds(250);
 // Answers a request that a later one of its watch replaced. If the watch was to begin, the answer is an error: the client could
 // take an empty answer for that of the later request.
 result<changes_response> answer_of_replaced(const changes_request& asked);
-class watch_table {
- public:
-  struct wait {
-    std::uint64_t origin = 0;
-    std::uint64_t client = 0;
-    changes_request asked{};
-    instant over{};       // then it is answered in any case
-    timestamp awaited{};  // not 0: answered once everything up to here is sent, even if that is nothing
-    bool is_over = false;
-  };
 
-  struct range {
-    std::uint64_t number = 0;               // rising: the order of processing
-    changes_request asked{};                // any wait's: all have the same kind and name
-    std::map<std::uint64_t, wait> waits{};  // by origin
-    timestamp changed_from = never;
-    // No unsent change is later than both: it would have been noted.
-    timestamp quiet_from = never;
-    timestamp last_change{};
-  };
+struct changes_wait {
+  std::uint64_t origin = 0;
+  std::uint64_t client = 0;
+  changes_request asked{};
+  instant over{};       // then it is answered in any case
+  timestamp awaited{};  // not 0: answered once everything up to here is sent, even if that is nothing
+  bool is_over = false;
 
+  range_name filed_under() const { return {asked.kind, asked.name}; }
+};
+
+struct range_notes {
   static constexpr timestamp never{std::numeric_limits<std::uint64_t>::max()};
 
-  bool is_empty() const { return places_.empty(); }
-  std::size_t size() const { return places_.size(); }
+  std::uint64_t number = 0;  // rising: the order of processing
+  changes_request asked{};   // any wait's: all have the same kind and name
+  timestamp changed_from = never;
+  // No unsent change is later than both: it would have been noted.
+  timestamp quiet_from = never;
+  timestamp last_change{};
+};
+
+class watch_table : private basic_watch_table<changes_wait, range_notes> {
+ public:
+  using basic_watch_table::range, basic_watch_table::wait;
+  static constexpr timestamp never = range_notes::never;
+
+  using basic_watch_table::await, basic_watch_table::awaiting, basic_watch_table::find, basic_watch_table::is_empty,
+      basic_watch_table::origins, basic_watch_table::size, basic_watch_table::waiting_for;
 
   // Requires that `w.origin` is not waiting. The range is valid until its last wait is taken.
   range& add(wait w);
   std::optional<wait> take(std::uint64_t origin);
   const range* find(const changes_request& asked) const;
-  const wait* find(std::uint64_t origin) const;
-  // Returns nullopt also for a watch without a number.
-  std::optional<std::uint64_t> waiting_for(std::uint64_t client, std::uint64_t watch) const;
 
   // The positions of the requests that have one, each with its origin.
   const std::set<std::pair<timestamp, std::uint64_t>>& positions() const { return positions_; }
@@ -87,11 +84,6 @@ class watch_table {
   // Oldest first; clears the list.
   std::vector<range*> take_due();
 
-  // --- waits that end by themselves
-  // Makes the request wait for this stamp too.
-  void await(std::uint64_t origin, timestamp stamp);
-  // Each with the lowest stamp at which it may be answered.
-  const std::set<std::pair<timestamp, std::uint64_t>>& awaiting() const { return awaiting_; }
   // Returns the waits that are over by now. Unless taken, they are over again at `again`.
   struct end_of_wait {
     std::uint64_t origin = 0;
@@ -101,33 +93,13 @@ class watch_table {
   // Ends waits by this time, except those without a position.
   void end_by(instant latest);
 
-  // Rising.
-  std::vector<std::uint64_t> origins() const;
-
   void check_invariants() const;
 
  private:
-  struct name_hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view name) const { return std::hash<std::string_view>{}(name); }
-  };
-  using ranges_by_name = std::unordered_map<std::string, std::unique_ptr<range>, name_hash, std::equal_to<>>;
-
-  ranges_by_name* names_of(const changes_request& asked);
-  const ranges_by_name* names_of(const changes_request& asked) const;
   // Stops when `visit` returns false.
   template <class Visit>
   void visit_concerned(std::string_view key, Visit visit) const;
 
-  ranges_by_name keys_;
-  ranges_by_name buckets_;
-  ranges_by_name locks_;
-  std::map<std::size_t, ranges_by_name> prefixes_;  // by length
-
-  std::map<std::uint64_t, range*> places_;  // by origin
-  std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> watches_;
-  std::set<std::pair<instant, std::uint64_t>> ends_;
-  std::set<std::pair<timestamp, std::uint64_t>> awaiting_;
   std::set<std::pair<timestamp, std::uint64_t>> positions_;
   std::map<std::uint64_t, range*> due_;
   std::map<std::uint64_t, range*> unsettled_;
