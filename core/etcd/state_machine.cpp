@@ -374,7 +374,7 @@ void state_machine::take_applied(kv::proposal_number proposal) {
         writer_of_.erase(writer);
         ahead_.erase(key);
       }
-      if (watches_.size() != 0) watches_.note_change(key, revision);
+      note_change(key, revision);
     }
     under_way_.pop_front();
   }
@@ -514,17 +514,28 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
       asked.wait_ms, now);
 }
 
-void state_machine::await_events(const kv::partition_request& request, waiting_watches::wait wait, std::uint32_t wait_ms,
-                                 instant now) {
+void state_machine::await_events(const kv::partition_request& request, events_wait wait, std::uint32_t wait_ms, instant now) {
   if (watches_.size() >= waiting_events_max)
     return host_.reply_now(request.origin,
                            overloaded_for(std::chrono::milliseconds(1000), "too many watches wait in this partition"));
   wait.over = now + std::chrono::milliseconds(wait_ms);
   if (request.deadline != instant{}) wait.over = std::max(now, std::min(wait.over, request.deadline - kv::reply_margin));
+  wait.awaited = wait.asked.until;
+  wait.keys = range_of(wait.asked.first, wait.asked.range_end);
   watches_.add(std::move(wait));
 }
 
-bool state_machine::tell(const waiting_watches::wait& asked, std::int64_t from) {
+void state_machine::forget(std::uint64_t origin) { watches_.take(origin); }
+
+void state_machine::note_change(std::string_view key, std::int64_t revision) {
+  watches_.visit_ranges_of(key, [&](const auto& range) {
+    for (const auto& [origin, w] : range.waits)
+      if (revision >= w.from && w.keys.contains(key)) due_watches_.try_emplace(origin, revision);
+    return true;
+  });
+}
+
+bool state_machine::tell(const events_wait& asked, std::int64_t from) {
   if (auto refusal = host_.why_no_more_answers()) {
     host_.reply_now(asked.origin, std::move(*refusal));
     return true;
@@ -555,8 +566,7 @@ void state_machine::continue_after_applied(instant now) {
 }
 
 void state_machine::answer_due(instant now) {
-  if (watches_.size() == 0) return;
-  for (const auto& [origin, first] : watches_.take_due()) {
+  for (const auto& [origin, first] : std::exchange(due_watches_, {})) {
     auto waiting = watches_.take(origin);
     const auto from = KAHUNA_PLANTED("etcd.watch_hears_the_newest") ? applied_revision_ : first;
     if (!waiting || tell(*waiting, from)) continue;
@@ -564,8 +574,10 @@ void state_machine::answer_due(instant now) {
     waiting->from = applied_revision_ + 1;
     watches_.add(std::move(*waiting));
   }
-  for (const auto origin : watches_.satisfied_by(applied_revision_))
-    tell_progress(host_, origin, watches_.take(origin)->asked, response({}, applied_revision_), now);
+  while (!watches_.awaiting().empty() && watches_.awaiting().begin()->first <= applied_revision_) {
+    const auto satisfied = watches_.take(watches_.awaiting().begin()->second);
+    tell_progress(host_, satisfied->origin, satisfied->asked, response({}, applied_revision_), now);
+  }
 }
 
 void state_machine::end_waits(instant now) {
@@ -583,6 +595,7 @@ void state_machine::refuse_watches(const error& why) {
     watches_.take(origin);
     host_.reply_now(origin, why);
   }
+  due_watches_.clear();
 }
 
 // --- in the background --------------------------------------------------------------------------------------------

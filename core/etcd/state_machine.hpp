@@ -29,11 +29,29 @@
 #include "core/etcd/host.hpp"
 #include "core/etcd/range.hpp"
 #include "core/etcd/stored_state.hpp"
-#include "core/etcd/waiting_watches.hpp"
+#include "core/kv/coordination/basic_watch_table.hpp"
 #include "core/kv/coordination/session_expiry.hpp"
 #include "core/kv/mvcc/persistent_space.hpp"
 
 namespace kahuna::etcd {
+
+// A request that waits for events.
+struct events_wait {
+  std::uint64_t origin = 0;
+  std::uint64_t client = 0;
+  kv::etcd_watch_request asked{};
+  std::optional<kv::changes_request> changes{};  // what Kahuna's own client asked for; `asked` is the same in etcd's terms
+  std::int64_t from = 0;                         // events of earlier revisions were sent, or are not wanted
+  instant over{};
+  // These two are derived from `asked` when the wait begins.
+  std::int64_t awaited = 0;
+  key_range keys{};
+
+  // A range may have any bounds, so it is filed under the prefix that its keys share, which other keys may have too.
+  kv::range_name filed_under() const {
+    return {keys.is_one_key() ? kv::watched_kind::key : kv::watched_kind::prefix, shared_prefix(keys)};
+  }
+};
 
 class state_machine {
  public:
@@ -67,7 +85,7 @@ class state_machine {
   void limit_history(std::uint64_t age_ms_max) { history_age_ms_max_ = age_ms_max; }
   // Ends leases and waits, and removes compacted versions; to be called a few times a second.
   void sweep(std::uint64_t now_ms, instant now);
-  void forget(std::uint64_t origin) { watches_.take(origin); }
+  void forget(std::uint64_t origin);
 
   std::int64_t revision() const { return applied_revision_ > 1 ? applied_revision_ : 0; }
   std::size_t leases() const { return leases_.size(); }
@@ -139,9 +157,9 @@ class state_machine {
   void evaluate(const kv::partition_request& request, const kv::etcd_watch_request& asked, instant now);
   // Answers the earlier request of a watch, since the client awaits a newer one.
   void replace_earlier(std::uint64_t client, std::uint64_t watch, instant now);
-  void await_events(const kv::partition_request& request, waiting_watches::wait wait, std::uint32_t wait_ms, instant now);
+  void await_events(const kv::partition_request& request, events_wait wait, std::uint32_t wait_ms, instant now);
   // Sends the events from this revision on. Returns false if there are none.
-  bool tell(const waiting_watches::wait& asked, std::int64_t from);
+  bool tell(const events_wait& asked, std::int64_t from);
   struct written {
     std::string answer{};
     bool has_changed = false;
@@ -180,7 +198,7 @@ class state_machine {
 
   // --- state_machine_changes.cpp
   void evaluate(const kv::partition_request& request, const kv::changes_request& asked, instant now);
-  bool answer_changes(const waiting_watches::wait& asked, std::int64_t from);
+  bool answer_changes(const events_wait& asked, std::int64_t from);
 
   // --- state_machine_backups.cpp: for backups and undo
   // The newest revision that was written by a moment. Error: history_collected.
@@ -225,6 +243,8 @@ class state_machine {
   std::optional<error> find_compacted(std::uint64_t now_ms, const read_attempt& attempt, sweep_step& step) const;
   void sweep_history(std::uint64_t now_ms);
 
+  // Makes the requests for this key due, which the revision has changed.
+  void note_change(std::string_view key, std::int64_t revision);
   void answer_due(instant now);
   void end_waits(instant now);
 
@@ -251,7 +271,9 @@ class state_machine {
 
   std::unordered_map<std::int64_t, lease> leases_;
   kv::session_expiry silence_;
-  waiting_watches watches_;
+  kv::basic_watch_table<events_wait> watches_;
+  // The origins of the due requests, each with the first revision that concerns it. Some may no longer wait.
+  std::map<std::uint64_t, std::int64_t> due_watches_;
   last_events events_;
   count_memory counts_;
   kv::proposal_number sweep_under_way_ = 0;

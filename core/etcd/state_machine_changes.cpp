@@ -80,7 +80,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::cha
 
   const auto known = revision_at(asked.after);
   if (!known) return host_.reply_now(request.origin, known.error());
-  waiting_watches::wait wait{.origin = request.origin, .client = request.client, .asked = events_for(asked), .changes = asked};
+  events_wait wait{.origin = request.origin, .client = request.client, .asked = events_for(asked), .changes = asked};
   if (*known < applied_revision_ && answer_changes(wait, *known + 1)) return;
   if (asked.wait_ms == 0 || asked.until != timestamp{}) return host_.reply_now(request.origin, std::move(told));
   wait.from = applied_revision_ + 1;
@@ -88,7 +88,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::cha
 }
 
 // Returns false if there are no changes to send.
-bool state_machine::answer_changes(const waiting_watches::wait& asked, std::int64_t from) {
+bool state_machine::answer_changes(const events_wait& asked, std::int64_t from) {
   const auto refuse = [&](error why) {
     host_.reply_now(asked.origin, std::move(why));
     return true;

@@ -473,6 +473,54 @@ CAF_TEST(a watch is told all changes from its revision on) {
   CAF_CHECK_EQUAL(answer(later), "not_leader");
 }
 
+CAF_TEST(a change answers exactly the waiting watches whose range has its key) {
+  const std::pair<std::string, std::string> ranges[] = {{"a", ""},      {"a/b", ""},  {"a/", "a0"}, {"a/b", "a/d"},
+                                                        {"a/c", "a/f"}, {"a/c", "c"}, {"b", nul},   {nul, nul}};
+  // Keys that Kahuna reserves in its own key spaces are ordinary keys here.
+  const std::pair<std::string, std::string> answered_by_key[] = {{"a", "x......x"},
+                                                                 {"a/b", ".xxx...x"},
+                                                                 {"a/c", "..xxxx.x"},
+                                                                 {"a/d", "..x.xx.x"},
+                                                                 {"a/f", "..x..x.x"},
+                                                                 {"c", "......xx"},
+                                                                 {"__kahuna:lock:a", ".......x"}};
+  std::int64_t next = 2;
+  for (const auto& [key, expected] : answered_by_key) {
+    std::vector<std::uint64_t> waiting;
+    for (const auto& [first, end] : ranges)
+      waiting.push_back(ask(
+          etcd_watch_request{.first = first, .range_end = end, .from = next, .wait_ms = 10'000, .watch = waiting.size() + 1}));
+    next = revision(done(put(key, "1"))) + 1;
+    std::string answered;
+    for (const auto origin : waiting) answered += is_answered(origin) ? 'x' : '.';
+    CAF_CHECK_EQUAL(answered, expected);
+    CAF_CHECK_EQUAL(core->look().waiting_watches, static_cast<std::size_t>(std::count(expected.begin(), expected.end(), '.')));
+  }
+}
+
+CAF_TEST(a waiting watch is not told changes before its revision) {
+  const auto waiting = ask(watch(3));
+  done(put("a", "1"));
+  CAF_CHECK_EQUAL(events(waiting), "none");
+  done(put("a", "2"));
+  CAF_CHECK_EQUAL(events(waiting), "a=2 c2 m3 v2 was 1");
+}
+
+CAF_TEST(a due watch whose client has gone is not answered) {
+  auto other = watch(2);
+  other.watch = 6;
+  const auto gone = ask(watch(2)), staying = ask(other);
+  ask(put("a", "1"));
+  step(raft::handover{.term = term, .number = 1, .is_under_way = true});
+  commit();
+  step(gone_requesters{{gone}});
+  step(raft::handover{.term = term, .number = 1});
+  pass(milliseconds(200));
+  CAF_CHECK_EQUAL(events(gone), "none");
+  CAF_CHECK_EQUAL(events(staying), "a=1 c2 m2 v1");
+  CAF_CHECK_EQUAL(core->look().waiting_watches, 0u);
+}
+
 CAF_TEST(watches share a page of events only if they ask for the same events) {
   done(put("a", "1"));
   auto other = watch(3, 5'000);
