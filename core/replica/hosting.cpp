@@ -31,7 +31,8 @@ hosting::steps hosting::compare() {
     under_way_.insert(partition);
     found.begin.push_back({partition, is_wanted});
   }
-  std::ranges::stable_partition(found.begin, [&](const step& one) { return routing::may_share_log(map_, one.partition); });
+  std::stable_partition(found.begin.begin(), found.begin.end(),
+                        [&](const step& one) { return routing::may_share_log(map_, one.partition); });
   if (under_way_.empty() && map_.version > settled_version_) found.settled = settled_version_ = map_.version;
   return found;
 }
