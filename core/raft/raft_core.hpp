@@ -314,6 +314,7 @@ class raft_core {
   void send_piece(node_id peer, const snapshot_sending& sending, std::uint64_t number);
   void send_window_again(node_id peer, snapshot_sending& sending);
   void take_snapshot_response(node_id peer, const install_snapshot_response& response);
+  void on_pieces_stored(node_id peer, progress& follower, std::uint64_t count);
   void on_snapshot_tick(node_id peer, progress& follower);
   void take_snapshot_request(node_id peer, const install_snapshot_request& request, duration leader_timeout);
   void take_snapshot_stored(const snapshot_stored& input);

@@ -154,10 +154,10 @@ void raft_core::take_snapshot_response(node_id peer, const install_snapshot_resp
   if (follower == nullptr) return;
   note_answer(*follower);
   auto& sending = *follower->snapshot;
-  if (response.next_number == snapshot_question_bit) {
+  if (response.next_number >= snapshot_question_bit) {
     KAHUNA_SOMETIMES("raft.overdue_pieces_have_arrived");
     sending.is_asked = false;
-    return;
+    return on_pieces_stored(peer, *follower, response.next_number - snapshot_question_bit);
   }
   // It began anew and lacks what it had acknowledged, which is not there any more to be sent again.
   if (response.next_number < sending.acknowledged && response.is_restarted) {
@@ -176,8 +176,13 @@ void raft_core::take_snapshot_response(node_id peer, const install_snapshot_resp
   }
   if (is_denied || (response.next_number == sending.acknowledged && sending.sent_again != sending.acknowledged && !is_last_missing))
     send_window_again(peer, sending);
-  for (; sending.acknowledged < response.next_number; ++sending.acknowledged) {
-    follower->snapshot_bytes += sending.pieces.front().size();
+  on_pieces_stored(peer, *follower, response.next_number);
+}
+
+void raft_core::on_pieces_stored(node_id peer, progress& follower, std::uint64_t count) {
+  auto& sending = *follower.snapshot;
+  for (; sending.acknowledged < count && !sending.pieces.empty(); ++sending.acknowledged) {
+    follower.snapshot_bytes += sending.pieces.front().size();
     sending.pieces.pop_front();
     sending.advanced_at = now_;
     sending.stalls = 0;
@@ -229,9 +234,9 @@ void raft_core::take_snapshot_request(node_id peer, const install_snapshot_reque
     incoming_ = snapshot_receiving{peer, request.term, request.transfer, {at, request.members}, 0, 0, std::nullopt, {}};
   }
   auto& receiving = *incoming_;
-  // The pieces may still wait for the disk.
+  // The pieces may still wait for the disk, or their acknowledgements were lost.
   if (request.number >= snapshot_question_bit && request.number - snapshot_question_bit <= receiving.taken)
-    return send_when_durable(peer, install_snapshot_response{state_.term, request.transfer, snapshot_question_bit, false}, {});
+    return send_when_durable(peer, install_snapshot_response{state_.term, request.transfer, snapshot_question_bit | receiving.stored, false}, {});
   const bool is_next = request.number == receiving.taken && !receiving.last_number;
   const bool is_ahead = request.number > receiving.taken && request.number - receiving.taken < options_.inflight_pieces_max;
   if (is_ahead) receiving.early[request.number] = {request.is_last, request.data};

@@ -23,9 +23,12 @@ void log_moves::take(const move_message& message, instant now) {
 }
 
 void log_moves::take_outputs(driver_outputs& outputs, instant now) {
-  // The snapshot may be of another epoch.
+  // The snapshot may be of another epoch. A guest's own log has to know it, because the logs of its past ask there.
   for (const auto& [partition, index] : outputs.installed)
-    if (partition == log_) report_epoch(epoch_of(index));
+    if (partition == log_)
+      report_epoch(epoch_of(index));
+    else
+      ready_.emplace_back(addressed_message{partition, {partition, epoch_reported{epoch_of(index)}}});
   for (auto& moving : std::exchange(outputs.moving, {})) move(std::move(moving), now);
 }
 

@@ -17,7 +17,7 @@ struct partition_moved {
   std::shared_ptr<moving_partition> moving;
 };
 
-// To the shared log: the partition has reached this epoch.
+// To a log that does not carry the partition: it has reached this epoch.
 struct epoch_reported {
   std::uint64_t epoch = 0;
 };

@@ -26,7 +26,8 @@ routing::partition_map formed(int nodes) {
 // The shared log of three nodes is to have n4 in place of n3.
 routing::partition_map with_replacement() {
   auto map = formed_as_planned(formed(3));
-  map.members.push_back({map.next_node++, "n4", "h:4"});
+  map.members.push_back({map.next_node, "n4", "h:4"});
+  ++map.next_node;
   for (auto& held : map.placements) held.target = {node_id{1}, node_id{2}, node_id{4}};
   return map;
 }

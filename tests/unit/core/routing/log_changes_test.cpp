@@ -21,7 +21,8 @@ struct fixture {
   fixture() {
     map.level = map.noted_level = format_level_of_whole_logs;
     set_hosts(map, std::vector<partition_id>(map.partitions));
-    map.members.push_back({map.next_node++, "n4", "h:4"});
+    map.members.push_back({map.next_node, "n4", "h:4"});
+    ++map.next_node;
     for (partition_id p{0}; p.value < map.partitions; ++p)
       wish.leaders.push_back({p, term_id{p.value == 0 ? 1 : shared_term_bit + 1}, node_id{1}});
   }
