@@ -309,8 +309,9 @@ class cluster_readiness {
   routing::missing_leaders missing_;  // as of the last watch_leaders()
   std::set<node_id> told_ready_;      // to the gateway
   bool has_heard_all_ = false;
-  bool was_ready_ = false;   // without a detour, when last judged
-  bool may_be_late_ = true;  // replicas were not seen to have caught up since a node came or went
+  bool has_noted_planned_wait_ = false;  // and has not been ready since
+  bool was_ready_ = false;               // without a detour, when last judged
+  bool may_be_late_ = true;              // replicas were not seen to have caught up since a node came or went
   std::optional<instant> unready_since_;
   std::string noted_;  // the trouble last logged
   instant noted_at_{};

@@ -7,6 +7,7 @@
 #include "actors/partition/raft_peer_actor.hpp"
 #include "actors/post.hpp"
 #include "core/routing/addressing.hpp"
+#include "core/routing/membership/replica_census.hpp"
 #include "messages/connection/handshake.hpp"
 
 namespace kahuna::actors {
@@ -41,12 +42,16 @@ void cluster_readiness::note_waiting(const routing::readiness_verdict& verdict) 
   const auto& state = self_->state;
   const auto now = now_of(*self_);
   const auto trouble = verdict.is_ready ? verdict.detour : "not ready: " + verdict.reason;
-  if (trouble.empty()) {
+  const bool is_planned = routing::is_planned_wait(verdict.reason);
+  if (trouble.empty() || is_planned) {
     unready_since_.reset();
-    if (!std::exchange(noted_, "").empty()) {
+    const bool had_trouble = !std::exchange(noted_, "").empty();
+    if (had_trouble) state.condition->take({readiness_trouble, ""});
+    if (std::exchange(has_noted_planned_wait_, is_planned) == is_planned && !had_trouble) return;
+    if (is_planned)
+      state.settings.events->write(severity::info, "receiving replicas", {{"reason", verdict.reason}});
+    else
       state.settings.events->write(severity::info, "ready", {});
-      state.condition->take({readiness_trouble, ""});
-    }
     return;
   }
   if (!unready_since_) unready_since_ = now;
@@ -97,7 +102,7 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   if (verdict.is_ready && state.settings.http->is_stranded())
     verdict = {false, "this node does not reach the leader of a partition that other nodes hold"};
   // At once, so that `status` agrees with `/ready`.
-  if (verdict.is_ready) note_waiting(verdict);
+  if (verdict.is_ready || routing::is_planned_wait(verdict.reason)) note_waiting(verdict);
   return verdict;
 }
 

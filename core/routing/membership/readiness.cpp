@@ -112,9 +112,10 @@ readiness_verdict readiness::judge(const readiness_view& view) {
     const auto missing = describe_missing(map, others, view.unreached);
     return {false, "the cluster has not taken this node in yet" + (missing.empty() ? "" : "; waits for " + missing)};
   }
-  if (auto unsettled = find_unsettled(view); !unsettled.empty()) return {false, std::move(unsettled)};
+  // This comes first, because waiting for further replicas is no trouble, and must not hide a voter that is behind.
   if (!late.empty())
     return {false, counted(late.size()) + " of this node " + (late.size() == 1 ? "has" : "have") + " not caught up yet"};
+  if (auto unsettled = find_unsettled(view); !unsettled.empty()) return {false, std::move(unsettled)};
   is_settling_ = false;
   if (relayed.empty()) return {true, ""};
   const auto missing = describe_missing(map, missing_of(view, self_, relayed), view.unreached);
@@ -123,7 +124,7 @@ readiness_verdict readiness::judge(const readiness_view& view) {
               (missing.empty() ? "" : "; waits for " + missing)};
 }
 
-// Empty: this node holds its share, or did once.
+// Empty: this node holds its share, or did once. is_planned_wait() recognizes the other results by their words.
 std::string readiness::find_unsettled(const readiness_view& view) {
   const auto& map = view.map;
   const auto before = std::find_if(map.members.begin(), map.members.end(),

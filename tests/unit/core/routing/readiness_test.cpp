@@ -8,6 +8,7 @@
 
 #include "core/routing/membership/placement.hpp"
 #include "core/routing/membership/readiness.hpp"
+#include "core/routing/membership/replica_census.hpp"
 
 using namespace kahuna;
 using namespace kahuna::routing;
@@ -162,6 +163,26 @@ CAF_TEST(an added node is ready when it has its share or there is none for it) {
   fixture held_up(map, 6, true);
   held_up.lose(3, "h:3: Connection refused");
   CAF_CHECK_EQUAL(held_up.reason(), "");
+}
+
+CAF_TEST(waiting for further replicas is planned but hides no voter that is behind) {
+  auto map = of(3, 4, 4);
+  map.replication_factor = 4;
+  map.members.push_back({node_id{4}, "n4", "h:4", "", member_state::active, {}});
+  map.next_node = node_id{5};
+  fixture n(map, 4, true);
+  CAF_CHECK(is_planned_wait(n.reason()));
+  n.map.placements[0].voters.push_back(n.self);
+  n.late = {partition_id{0}};
+  CAF_CHECK_EQUAL(n.reason(), "1 partition of this node has not caught up yet");
+  CAF_CHECK(!is_planned_wait(n.reason()));
+  n.late.clear();
+  n.map.members[1].state = member_state::leaving;
+  n.map.members[1].waits_for = n.self;
+  CAF_CHECK(n.reason().starts_with("this node takes the place of n2") && is_planned_wait(n.reason()));
+  // The cluster takes a node in at once, unless something is wrong.
+  n.map.members[3].state = member_state::joining;
+  CAF_CHECK(!is_planned_wait(n.reason()));
 }
 
 CAF_TEST(a node that is cut off from a leader stays ready if it has a relay) {
