@@ -8,6 +8,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/disk_room.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "core/routing/membership/replica_census.hpp"
 
 namespace kahuna::client {
 
@@ -135,6 +136,115 @@ void add_old_promises(const heard& all, node_id node, std::vector<std::string>& 
                          " can decide it; see that a majority of its replicas runs");
 }
 
+bool are_linked(const heard& all, node_id one, node_id other) {
+  const auto reaches = [&](node_id from, node_id to) {
+    const auto reply = all.answered.find(from);
+    return reply != all.answered.end() && std::ranges::count(reply->second->alive, to) != 0;
+  };
+  return reaches(one, other) && reaches(other, one);
+}
+
+// Judges each replica by the log that carries its partition. Fills in what may fail, and how far changes and members have come.
+class replica_judge {
+ public:
+  replica_judge(const routing::partition_map& map, const heard& all) : map_(map), all_(all) {
+    for (const auto& [node, reply] : all.answered) {
+      const auto condition = condition_of(all, node);
+      // Without the number of its start, a node reports no readiness either.
+      const bool is_silent = condition.start == 0;
+      if (is_silent) silent_.insert(node);
+      standings_[node] = routing::standing_of(condition.is_ready || is_silent, condition.disk == disk_verdict::hanging, condition.troubles);
+    }
+  }
+
+  // `leaders`: by partition.
+  void fill(cluster_overview& overview, const std::vector<messages::partition_leader>& leaders) {
+    std::vector<std::set<node_id>> counting;
+    for (auto& partition : overview.partitions) counting.push_back(judge_replicas(partition, leaders));
+    auto tolerance = routing::tolerance_of(map_, counting);
+    overview.failures_survived = tolerance.failures_survived;
+    overview.vital_zones = std::move(tolerance.vital_zones);
+    if (overview.steps_left != 0) add_plan(overview);
+    for (auto& member : overview.members) {
+      const node_id node{member.number};
+      const auto& come = progress_[node];
+      if (standing(node) != routing::node_standing::failed && come.replicas_up_to_date < come.replicas_wanted) member.progress = come;
+    }
+  }
+
+ private:
+  routing::node_standing standing(node_id node) const {
+    const auto found = standings_.find(node);
+    return found != standings_.end() ? found->second : routing::node_standing::failed;
+  }
+
+  routing::replica_reading read(node_id node, const messages::partition_leader& log) const {
+    const auto* own = report_of(all_, node, log.partition);
+    const auto* leading = report_of(all_, log.leader, log.partition);
+    routing::replica_reading reading{standing(node)};
+    if (own != nullptr) reading.committed = own->commit_index;
+    if (leading != nullptr) reading.leader_committed = leading->commit_index;
+    reading.is_following = own != nullptr && leading != nullptr && own->term == leading->term && are_linked(all_, node, log.leader);
+    return reading;
+  }
+
+  // Whether a planned change explains that the partition has no leader. That holds only for seconds, because a voter without a
+  // leader then reports a trouble.
+  bool is_election_planned(partition_id id, bool is_guest) const {
+    const bool is_changing = !map_.placements[id.value].is_settled() || (!is_guest && routing::may_share_log(map_, id));
+    const auto nodes = routing::replicas_of(map_, id);
+    return is_changing && std::ranges::all_of(nodes, [&](node_id node) {
+             return standing(node) == routing::node_standing::sound && !silent_.contains(node) &&
+                    std::ranges::all_of(nodes, [&](node_id other) { return are_linked(all_, node, other); });
+           });
+  }
+
+  // Returns the nodes whose replicas count toward the partition's quorum.
+  std::set<node_id> judge_replicas(partition_overview& partition, const std::vector<messages::partition_leader>& leaders) {
+    const partition_id id{partition.id};
+    const bool is_guest = (partition.term & routing::shared_term_bit) != 0;
+    const auto& log = leaders[is_guest ? routing::host_of(map_, id).value : id.value];
+    partition.is_between_leaders = !partition.leader && is_election_planned(id, is_guest);
+    std::set<node_id> counting;
+    for (auto& replica : partition.replicas) {
+      const node_id node{replica.number};
+      const auto reading = read(node, log);
+      replica.is_being_copied = std::ranges::count(map_.placements[id.value].voters, node) == 0;
+      const bool counts = replica.is_being_copied ? routing::counts_in_target(reading) : routing::is_up_to_date(reading);
+      if (counts) counting.insert(node);
+      auto& come = progress_[node];
+      ++come.replicas_wanted;
+      // Without a leader, no voter is known to be behind.
+      if (replica.is_being_copied) {
+        ++come.replicas_being_copied;
+      } else if (counts || !reading.leader_committed) {
+        ++come.replicas_up_to_date;
+        continue;
+      }
+      if (reading.leader_committed && !reading.is_empty() && summed_.emplace(node, log.partition).second)
+        come.entries_behind += routing::entries_between(*reading.committed, *reading.leader_committed);
+    }
+    return counting;
+  }
+
+  void add_plan(cluster_overview& overview) {
+    const auto voters = routing::final_voters(map_);
+    for (partition_id id{0}; id.value < map_.partitions; ++id) {
+      if (voters[id.value] != map_.placements[id.value].voters) ++overview.partitions_to_move;
+      const auto holding = routing::replicas_of(map_, id);
+      for (const auto node : voters[id.value])
+        if (std::ranges::count(holding, node) == 0) ++progress_[node].replicas_wanted;
+    }
+  }
+
+  const routing::partition_map& map_;
+  const heard& all_;
+  std::map<node_id, routing::node_standing> standings_;  // of the nodes that have answered
+  std::set<node_id> silent_;                             // those that never report a lack of readiness
+  std::map<node_id, member_progress> progress_;
+  std::set<std::pair<node_id, partition_id>> summed_;  // the logs whose entries are in `progress_`
+};
+
 }  // namespace
 
 const replica_state* partition_overview::leading() const {
@@ -159,10 +269,12 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   if (!replies.empty()) overview.answered_by = name_of(map, replies.front().node);
 
   std::map<node_id, std::size_t> led;
+  std::vector<messages::partition_leader> leaders;
   for (std::uint32_t number = 0; number < map.partitions; ++number) {
     const partition_id id{number};
     const auto replicas = routing::replicas_of(map, id);
     const auto leader = leader_of(all, replicas, id);
+    leaders.push_back(leader);
     partition_overview partition{number, std::nullopt, leader.term.value, {}};
     if (leader.leader != no_node) {
       partition.leader = name_of(map, leader.leader);
@@ -184,9 +296,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
                                       std::nullopt, report->description, report->digest};
         if (report->verified.of > partition.verified.of) partition.verified = report->verified;
         // The two were asked at different moments: a replica that was asked later may be ahead.
-        if (leading != nullptr)
-          replica.state->lag =
-              leading->commit_index > report->applied_index ? leading->commit_index - report->applied_index : 0;
+        if (leading != nullptr) replica.state->lag = routing::entries_between(report->applied_index, leading->commit_index);
       }
       partition.replicas.push_back(std::move(replica));
     }
@@ -200,6 +310,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   std::set<node_id> away;
   for (const auto& member : map.members) {
     auto condition = condition_of(all, member.id);
+    std::erase_if(condition.troubles, routing::is_planned_trouble);
     rooms[member.id] = condition.disk_room;
     if (!all.answered.contains(member.id) && !all.reached.contains(member.id)) away.insert(member.id);
     overview.history_options.push_back(condition.history_options);
@@ -223,14 +334,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   overview.leaders = map.leaders;
   overview.steps_left = routing::steps_left(map);
   overview.replication_factor = map.replication_factor;
-  std::set<node_id> alive;
-  for (const auto& [node, reply] : all.answered) {
-    // A node that stays behind cannot complete a quorum. One that is behind only for a moment reports no trouble.
-    const auto condition = condition_of(all, node);
-    if (condition.is_ready || condition.troubles.empty() || condition.start == 0) alive.insert(node);
-  }
-  overview.failures_survived = routing::failures_survived(map, alive);
-  overview.vital_zones = routing::vital_zones(map, alive);
+  replica_judge(map, all).fill(overview, leaders);
   return overview;
 }
 

@@ -17,6 +17,16 @@
 
 namespace kahuna::client {
 
+// How far a member has come that gets replicas or is behind.
+struct member_progress {
+  std::size_t replicas_up_to_date = 0;    // they vote, and have caught up
+  std::size_t replicas_wanted = 0;        // that it holds, or is to get by the changes that are planned
+  std::size_t replicas_being_copied = 0;  // they do not vote yet
+  std::uint64_t entries_behind = 0;       // in the logs of the replicas that have data and are not up to date
+
+  friend bool operator==(const member_progress&, const member_progress&) = default;
+};
+
 struct member_overview {
   std::string name;
   std::string address;
@@ -37,6 +47,7 @@ struct member_overview {
   std::optional<kv::load_report> load{};   // only from client::inspect_load(), and not of an older release
   std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
   bool is_disk_full = false;
+  std::optional<member_progress> progress{};  // none if it has all its replicas, or has failed
 };
 
 // Where a replica stands, of which its node told.
@@ -55,6 +66,7 @@ struct replica_overview {
   std::optional<replica_state> state;  // none: the node did not say
   std::uint32_t number = 0;            // of the node
   std::string zone{};                  // of the node
+  bool is_being_copied = false;        // the partition moves to this node, which does not vote yet
 };
 
 struct partition_overview {
@@ -66,6 +78,7 @@ struct partition_overview {
   routing::log_state log = routing::log_state::own;
   kv::verification_result verified{};  // the newest one that a replica knows
   bool takes_data = true;              // as far as the disks are concerned
+  bool is_between_leaders = false;     // it has no leader for a moment, because it changes its voters or its log
 
   // The leader's own replica, where its node answered.
   const replica_state* leading() const;
@@ -91,6 +104,7 @@ struct cluster_overview {
   std::set<std::string> vital_zones{};  // if one of these fails, some partition has no majority
   std::vector<routing::history_usage> history_usage{};  // of one replica of each partition, by rising prefix
   std::vector<routing::history_setting> history_options{};  // of the nodes
+  std::size_t partitions_to_move = 0;  // they are to get other voters
 };
 
 // Returns the entries of `history_usage` for removed rules whose keys have lost more history than the keys around them.

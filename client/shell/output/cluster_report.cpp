@@ -335,11 +335,14 @@ std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overv
                                       {{"nodes", tone::faint}, {alive, down.empty() ? tone::plain : tone::bad}},
                                       {{"partitions", tone::faint},
                                        {decimal(overview.partitions.size()) + ", " + decimal(leaderless) + " without a leader",
-                                        leaderless == 0 ? tone::plain : tone::bad}}};
+                                        has_lost_leader(overview) ? tone::bad : tone::plain}}};
   if (overview.replication_factor != 0) rows.push_back({{"replicas", tone::faint}, {replicas_of(overview)}});
   if (!zones_of(overview).empty()) rows.push_back({{"zones", tone::faint}, describe_zones(overview)});
   if (const auto zones = down_zones(overview); !zones.empty()) rows.push_back({{"down zones", tone::faint}, {joined(zones)}});
   if (const auto names = leaving_members(overview); !names.empty()) rows.push_back({{"leaving", tone::faint}, {joined(names)}});
+  if (overview.partitions_to_move != 0) rows.push_back({{"progress", tone::faint}, {counted(overview.partitions_to_move, "partition") + " to move"}});
+  for (const auto& member : overview.members)
+    if (member.progress) rows.push_back({{"progress", tone::faint}, {shown_name(overview, member.name, member.number) + ": " + describe_progress(*member.progress)}});
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
@@ -409,6 +412,7 @@ void put_cluster(json::value& object, const client::cluster_overview& overview) 
   for (const auto& partition : overview.partitions) told.partitions.push_back(told_partition(partition));
   json::put_cluster(object, told, json::teller::shell);
   for (std::size_t i = 0; i < overview.members.size(); ++i) put_resources(object["members"][i], overview.members[i]);
+  put_progress_of_rows(object, overview);
 }
 
 void put_status(json::value& object, const client::cluster_overview& overview) {
@@ -450,6 +454,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
   if (!warning_on_backups(overview).empty()) object["backups_too_rare"] = true;
   if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
+  put_progress(object, overview);
   if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
   object["health"] = opinion.word;
   object["verdict"] = opinion.text;

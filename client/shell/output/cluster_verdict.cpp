@@ -83,11 +83,15 @@ std::size_t partitions_without_leader(const client::cluster_overview& overview) 
                                                 [](const auto& partition) { return !partition.leader; }));
 }
 
+bool has_lost_leader(const client::cluster_overview& overview) {
+  return std::ranges::any_of(overview.partitions, [](const auto& one) { return !one.leader && !one.is_between_leaders; });
+}
+
 verdict judge(const client::cluster_overview& overview) {
   const auto down = down_members(overview);
   const auto leaderless = partitions_without_leader(overview);
   const auto down_text = down.empty() ? std::string() : joined(down) + (down.size() == 1 ? " does" : " do") + " not answer";
-  if (leaderless > 0)
+  if (has_lost_leader(overview))
     return {tone::bad, "impaired",
             "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
                 (down.empty() ? "" : "; " + down_text)};
@@ -98,12 +102,14 @@ verdict judge(const client::cluster_overview& overview) {
             "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
   if (const auto refusal = refusal_by_disks(overview); !refusal.empty())
     return {tone::bad, "impaired", "impaired: " + refusal + (down.empty() ? "" : " and " + down_text)};
-  if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
+  const auto leaders_text = leaderless == 0 ? "every partition has a leader"
+                                            : "a planned move changes the leader of " + counted(leaderless, "partition");
+  if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; " + leaders_text};
   if (const auto troubles = troubles_of(overview); !troubles.empty())
     return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
   if (is_working_standby(overview))
     return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
-  return {tone::good, "healthy", "healthy: every node answers and every partition has a leader"};
+  return {tone::good, "healthy", "healthy: every node answers and " + leaders_text};
 }
 
 }  // namespace kahuna::cli

@@ -11,6 +11,8 @@
 namespace kahuna::cli {
 
 std::size_t partitions_without_leader(const client::cluster_overview& overview);
+// Whether a partition has no leader, and no planned change explains that.
+bool has_lost_leader(const client::cluster_overview& overview);
 // The names of the members that should answer, and do not.
 std::vector<std::string> down_members(const client::cluster_overview& overview);
 // Returns one text for each trouble: "n2: the disk is full: …".

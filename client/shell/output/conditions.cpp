@@ -72,7 +72,7 @@ bool is_refused_write(const request& asked, const outcome& what) {
 
 bool serves_nothing(const client::cluster_overview& overview) {
   return std::none_of(overview.partitions.begin(), overview.partitions.end(),
-                      [](const auto& partition) { return partition.leader.has_value(); });
+                      [](const auto& partition) { return partition.leader || partition.is_between_leaders; });
 }
 
 }  // namespace kahuna::cli

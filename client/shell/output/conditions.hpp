@@ -20,7 +20,7 @@ bool has_one_value(const request& asked);
 // absent key counts as done, unless the command requires the key, as in the client library's commits.
 bool is_refused_write(const request& asked, const outcome& what);
 
-// Whether no partition has a leader.
+// Whether no partition has a leader, or is about to get one by a planned change.
 bool serves_nothing(const client::cluster_overview& overview);
 
 }  // namespace kahuna::cli

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/access/activity_history.hpp"
 #include "core/base/text/units.hpp"
@@ -29,6 +30,13 @@ std::string format_uptime(std::uint64_t ms) {
   auto text = ms < 60'000 ? std::to_string(ms / 1000) + 's' : format_duration(ms);
   std::erase(text, ' ');
   return text;
+}
+
+json::value told_progress(const client::member_progress& progress) {
+  return {{"replicas_up_to_date", progress.replicas_up_to_date},
+          {"replicas_wanted", progress.replicas_wanted},
+          {"replicas_being_copied", progress.replicas_being_copied},
+          {"entries_behind", progress.entries_behind}};
 }
 
 }  // namespace
@@ -89,6 +97,33 @@ void put_activity(json::value& object, const client::cluster_overview& overview)
   put("p99_ms", [&](const auto& sample) { return latency(sample.p99_us); });
   activity["missing"] = std::move(missing);
   object["activity"] = std::move(activity);
+}
+
+std::string describe_progress(const client::member_progress& progress) {
+  auto text =
+      std::to_string(progress.replicas_up_to_date) + " of " + counted(progress.replicas_wanted, "replica") + " up to date";
+  if (progress.replicas_being_copied != 0) text += ", " + std::to_string(progress.replicas_being_copied) + " being copied";
+  if (const auto entries = progress.entries_behind; entries != 0)
+    text += ", " + std::to_string(entries) + (entries == 1 ? " entry" : " entries") + " behind";
+  return text;
+}
+
+void put_progress(json::value& object, const client::cluster_overview& overview) {
+  if (overview.partitions_to_move != 0) object["partitions_to_move"] = overview.partitions_to_move;
+  for (const auto& member : overview.members) {
+    if (!member.progress) continue;
+    json::value row{{"id", member.name}, {"number", member.number}};
+    row.update(told_progress(*member.progress));
+    object["catching_up"].push_back(std::move(row));
+  }
+}
+
+void put_progress_of_rows(json::value& object, const client::cluster_overview& overview) {
+  for (std::size_t i = 0; i < overview.members.size(); ++i)
+    if (const auto& progress = overview.members[i].progress) object["members"][i]["progress"] = told_progress(*progress);
+  for (std::size_t i = 0; i < overview.partitions.size(); ++i)
+    for (const auto& replica : overview.partitions[i].replicas)
+      if (replica.is_being_copied) object["partitions"][i]["being_copied_to"].push_back(replica.number);
 }
 
 void put_status_lines(json::value& object, const client::cluster_overview& overview) {

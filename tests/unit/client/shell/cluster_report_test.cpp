@@ -208,6 +208,34 @@ CAF_TEST(members on their way in or out are counted by whether they answer) {
   CAF_CHECK(formatted(status_answer{overview}).find("\nhealthy: ") != std::string::npos);
 }
 
+CAF_TEST(progress is shown without a warning) {
+  const output_style json_style{output_format::json, list_footer::shown};
+  const auto has = [](const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; };
+  auto overview = two_nodes(false, false);
+  CAF_CHECK(!has(formatted(status_answer{overview}), "progress") && !has(formatted(status_answer{overview}, json_style), "catching_up"));
+  overview.partitions_to_move = 36;
+  overview.members[1].progress = client::member_progress{12, 48, 1, 3200};
+  overview.partitions[0].replicas[1].is_being_copied = true;
+  CAF_CHECK(has(formatted(status_answer{overview}), "\nprogress     36 partitions to move\n"
+                                                    "progress     n2: 12 of 48 replicas up to date, 1 being copied, 3200 entries behind\n"));
+  CAF_CHECK_EQUAL(judge(overview).word, "healthy");
+  for (const auto& row : status_rows(overview)) CAF_CHECK(row.back().t == tone::plain);
+  const std::string figures = R"("replicas_up_to_date":12,"replicas_wanted":48,"replicas_being_copied":1,"entries_behind":3200})";
+  CAF_CHECK(has(formatted(status_answer{overview}, json_style), R"("partitions_to_move":36,"catching_up":[{"id":"n2","number":2,)" + figures + "]"));
+  const auto listed = formatted(cluster_answer{overview}, json_style);
+  CAF_CHECK(has(listed, R"("progress":{)" + figures) && has(listed, R"("being_copied_to":[2])"));
+}
+
+CAF_TEST(a planned change of leader impairs nothing) {
+  auto overview = two_nodes(false, true);
+  CAF_CHECK_EQUAL(judge(overview).word, "impaired");
+  overview.partitions[1].is_between_leaders = true;
+  CAF_CHECK_EQUAL(judge(overview).text, "healthy: every node answers and a planned move changes the leader of 1 partition");
+  for (const auto& row : status_rows(overview)) CAF_CHECK(row.back().t == tone::plain);
+  overview.partitions[0].leader.reset();
+  CAF_CHECK_EQUAL(judge(overview).text, "impaired: 2 partitions have no leader");
+}
+
 CAF_TEST(what the cluster keeps of history is shown) {
   const output_style json_style{output_format::json, list_footer::shown};
   CAF_CHECK_EQUAL(formatted(settings_answer{{std::nullopt, 90'000'000}, true}),
