@@ -24,6 +24,10 @@ function stateOf({ alive, state: stage }, isStale) {
 }
 
 /** @param {object} member @returns {any} */
+const progressOf = ({ progress }) =>
+  progress && [' ', m('span.faint.whole', `${progress.replicas_up_to_date} of ${progress.replicas_wanted} up to date`)];
+
+/** @param {object} member @returns {any} */
 const diskOf = member => member.disk_bytes && [
   m('meter', { max: 100, value: percentUsed(member), high: 85, optimum: 0, 'aria-hidden': 'true' }),
   m('span.whole', `${percentUsed(member)}%`), ' ', m('span.faint.whole', `${size(member.disk_free_bytes)} free`),
@@ -39,7 +43,7 @@ function memberRow(member, members, question, isStale) {
     () => run(['cluster remove', member.id], { timeout: 60_000 }), { typed: member.id, button: 'Remove' });
   return m('tr', { key: member.number }, [
     m('td.whole', m('strong', shownName(member, members))),
-    m('td', stateOf(member, isStale)),
+    m('td', [stateOf(member, isStale), isStale ? null : progressOf(member)]),
     m('td.long', diskOf(member)),
     m('td.long', memoryOf(member)),
     m('td.whole', member.uptime_ms === undefined ? null : span(member.uptime_ms)),

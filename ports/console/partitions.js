@@ -14,6 +14,7 @@ function replicaOf(partition, member) {
   if (!partition.replica_numbers.includes(member.number)) return ['none', '', 'no replica'];
   if (!member.alive) return ['lost', '×', 'no answer'];
   if (partition.leader === member.id) return ['leader', 'L', 'leader'];
+  if (partition.being_copied_to?.includes(member.number)) return ['copied', '+', 'being copied'];
   const lag = partition.lag[member.id] ?? null;
   if (lag === null) return ['behind', '?', partition.leader === null ? 'no leader' : 'lag unknown'];
   if (lag === 0) return ['follower', '', 'up to date'];
@@ -46,7 +47,7 @@ function partitionView(partition, members, question) {
 }
 
 const legend = [['leader', 'L', 'leader'], ['follower', '', 'up to date'], ['follower', '2', 'usual lag under load'],
-  ['behind', '250', 'entries behind'], ['behind', '?', 'lag unknown'], ['lost', '×', 'no answer']];
+  ['copied', '+', 'being copied'], ['behind', '250', 'entries behind'], ['behind', '?', 'lag unknown'], ['lost', '×', 'no answer']];
 
 /** @param {{members: object[], partitions: object[]}} cluster @param {{partition?: number, question: object}} own @returns {object[]} */
 export function partitionsView({ members, partitions }, own) {

@@ -46,7 +46,8 @@ function tilesView(status) {
     tile('Nodes that answer', `${status.nodes_alive} of ${status.nodes}`, answeringZonesText(status), lacking > 0 ? 'warn' : ''),
     tile('May fail now', mayFail === 0 ? 'no node' : counted(mayFail, 'node'), zonesText(status), mayFail === 0 ? 'warn' : ''),
     tile('Partitions with a leader', `${status.partitions - leaderless} of ${status.partitions}`,
-      lacking === 0 ? 'all replicas answer' : `${lacking} with missing replicas`, leaderless > 0 ? 'bad' : ''),
+      lacking === 0 ? 'all replicas answer' : `${lacking} with missing replicas`,
+      leaderless > 0 && status.health === 'impaired' ? 'bad' : ''),
     diskTile(members),
     tile('Live data', stored('live_bytes'), `and ${stored('history_bytes')} of history`),
   ]);
@@ -58,9 +59,11 @@ export function summaryView(status, staleSince) {
     return [m('.sheet', m('.verdict', ['The present state is unknown. At ', moment(staleSince), ` the cluster was ${status.health}.`]))];
   const look = { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health];
   const warnings = warningsOf(status).map(({ texts, remedy, page }) => m('li', [texts.map(text => m('.warn', text)), remedy, ' ', pageLink(page)]));
+  const progress = (status.lines ?? []).filter(({ name }) => name === 'progress').map(({ text }) => m('li', text));
   return [
     m('.sheet', [
       m('.verdict', { class: look }, status.verdict.replace('see above', 'see below')),
+      progress.length > 0 ? m('ul.progress', { 'aria-label': 'progress' }, progress) : null,
       warnings.length > 0 ? m('ul.warnings', { 'aria-label': 'warnings' }, warnings) : null,
     ]),
     tilesView(status),
@@ -69,6 +72,6 @@ export function summaryView(status, staleSince) {
 
 /** @param {object} status @returns {object[]} The lines of `status`, without those that have a view of their own. */
 export function linesView({ lines = [] }) {
-  const shown = lines.filter(({ name }) => !['nodes', 'partitions', 'history', 'trouble'].includes(name));
+  const shown = lines.filter(({ name }) => !['nodes', 'partitions', 'history', 'progress', 'trouble'].includes(name));
   return [m('h2', 'Status'), m('dl.sheet.lines', shown.map(({ name, text, warns }) => [m('dt', name), m(warns ? 'dd.warn' : 'dd', text)]))];
 }

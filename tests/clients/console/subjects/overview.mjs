@@ -37,6 +37,24 @@ export default {
     await page.unrouteAll({ behavior: 'ignoreErrors' });
   },
 
+  async 'a node that gets its replicas is shown with its progress'() {
+    const page = await open('/cluster');
+    await page.route('**/v1/status*', async route => {
+      const response = await route.fetch();
+      const status = await response.json();
+      const [member, partition] = [status.cluster.members[2], status.cluster.partitions[0]];
+      member.progress = { replicas_up_to_date: 3, replicas_wanted: 4, replicas_being_copied: 1, entries_behind: 0 };
+      Object.assign(partition, { leader: 'n1', being_copied_to: [member.number] });
+      status.lines.push({ name: 'progress', text: '1 partition to move', warns: false });
+      await route.fulfill({ response, json: status });
+    });
+    await page.reload();
+    await page.getByRole('list', { name: 'progress' }).getByText('1 partition to move').waitFor();
+    await page.getByRole('row', { name: /^n3 alive 3 of 4 up to date/ }).waitFor();
+    assert.equal(await replicas(page, /on n3: being copied$/).count(), 1);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  },
+
   async 'a warning has its remedy, and links to the manual only if that is installed'() {
     const page = await open('/cluster');
     await sees(page, 'Manual: docs/README.md');
