@@ -75,6 +75,23 @@ groups:
           summary: "{{ $labels.job }}: no other node reaches {{ $labels.node }}"
           description: "Bring it back before a second one goes, or replace it: kahuna-cli cluster replace"
 
+      # A replica is behind if it lacks entries that were committed five minutes ago. A number of entries would not tell, since a
+      # few may be many megabytes, and thousands a moment's load. The minimum is needed because the index falls when a partition
+      # joins a shared log, and such a partition is judged by that log. A new replica has two hours to get its first snapshot.
+      # KahunaMemberDown reports a node that is cut off.
+      - alert: KahunaReplicaBehind
+        expr: |
+          count by (job, instance) (
+            kahuna_raft_applied_index < on (job, partition) group_left () max by (job, partition) (min_over_time(kahuna_raft_commit_index[5m]))
+              unless on (job, instance, partition) kahuna_partition_shares_log == 1
+              unless (kahuna_raft_applied_index == 0 unless kahuna_raft_applied_index offset 2h == 0)
+          ) and sum by (job, instance) (kahuna_peer_alive) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} is connected, but does not catch up"
+          description: "Stop no other node. kahuna-cli status shows how far it is behind; check its disk and its network, or write less"
+
       # An upgrade restarts a node once or twice. Nodes of version 0.1.0 do not have this metric.
       - alert: KahunaNodeRestarts
         expr: changes(process_start_time_seconds{job=~"kahuna.*"}[30m]) >= 3

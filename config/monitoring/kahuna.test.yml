@@ -68,6 +68,107 @@ tests:
       - { eval_time: 4m50s, expr: *firing, exp_samples: [] }
       - { eval_time: 5m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaMemberDown", severity="warning"}', value: 1 }] }
 
+  - name: "a connected node lacks a few entries of two logs in an idle cluster, and catches up after 20 minutes"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="0"}', values: '60x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="0"}', values: '60x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="1"}', values: '60x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="1"}', values: '60x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="0"}', values: '57x20 60x19' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="1"}', values: '58x20 60x19' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x40' }
+    promql_expr_test:
+      - { eval_time: 9m, expr: *firing, exp_samples: [] }
+      - { eval_time: 11m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaBehind", severity="warning"}', value: 1 }] }
+      - { eval_time: 22m, expr: *firing, exp_samples: [] }
+
+  - name: "a node applies entries more slowly than they are committed, and another one is always a moment behind"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="0"}', values: '1000+60000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="0"}', values: '1000+60000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="0"}', values: '1000+6000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n3", partition="0"}', values: '100+60000x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n3", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n3", node="n3"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n3"}', values: '1x40' }
+    promql_expr_test:
+      - { eval_time: 14m, expr: *firing, exp_samples: [] }
+      - { eval_time: 17m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaBehind", severity="warning"}', value: 1 }] }
+      - { eval_time: 39m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaBehind", severity="warning"}', value: 1 }] }
+
+  - name: "a node restarts under load, and needs eight minutes to catch up"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="0"}', values: '1000+1000x5 stale _x2 6000x7 18000+1000x23' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '1x5 stale _x2 1x31' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x5 stale _x2 1x31' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x5 0x2 1x31' }
+    promql_expr_test:
+      - { eval_time: 8m, expr: *firing, exp_samples: [] }
+      - { eval_time: 12m, expr: *firing, exp_samples: [] }
+      - { eval_time: 16m, expr: *firing, exp_samples: [] }
+      - { eval_time: 18m, expr: *firing, exp_samples: [] }
+      - { eval_time: 22m, expr: *firing, exp_samples: [] }
+      - { eval_time: 30m, expr: *firing, exp_samples: [] }
+
+  - name: "a node that is cut off is reported as down, and not as behind"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="0"}', values: '1000x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '0x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '0x40' }
+    promql_expr_test:
+      - { eval_time: 30m, expr: 'ALERTS{alertname="KahunaReplicaBehind"}', exp_samples: [] }
+
+  - name: "a partition joins a shared log whose index is lower, and one node reports the resting log of a guest"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="1"}', values: '2199023255600x5 70x34' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="1"}', values: '2199023255600x5 70x34' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="2"}', values: '70x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="2"}', values: '70x40' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="1"}', values: '2199023255600x5 70x34' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n2", partition="2"}', values: '5x40' }
+      - { series: 'kahuna_partition_shares_log{job="kahuna", instance="n2", partition="2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x40' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x40' }
+    promql_expr_test:
+      - { eval_time: 8m, expr: 'ALERTS{alertname="KahunaReplicaBehind"}', exp_samples: [] }
+      - { eval_time: 20m, expr: *firing, exp_samples: [] }
+
+  - name: "a new replica gets no snapshot for hours"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x140' }
+      - { series: 'kahuna_raft_commit_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x140' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n1", partition="0"}', values: '1000+1000x140' }
+      - { series: 'kahuna_raft_applied_index{job="kahuna", instance="n4", partition="0"}', values: '0x140' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n4", node="n1"}', values: '1x140' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n4", node="n4"}', values: '1x140' }
+      - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n4"}', values: '1x140' }
+    promql_expr_test:
+      - { eval_time: 1h, expr: *firing, exp_samples: [] }
+      - { eval_time: 2h9m, expr: *firing, exp_samples: [] }
+      - { eval_time: 2h11m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaBehind", severity="warning"}', value: 1 }] }
+
   - name: "a cluster of one node is complete"
     interval: 10s
     input_series:

@@ -153,9 +153,11 @@ void read_replicas(std::vector<MetricFamily>& out, const routing::partition_map&
              {log_state::joining, log_state::returning});
   {
     family_builder family(out, "kahuna_peer_alive", "1 where this node reaches the other one.", MetricType::Gauge);
-    for (const auto& member : map.members)
-      family.add(std::find(status.alive.begin(), status.alive.end(), member.id) != status.alive.end() ? 1 : 0,
-                 {label("node", member.name)});
+    for (const auto& member : map.members) {
+      const bool is_alive = std::find(status.alive.begin(), status.alive.end(), member.id) != status.alive.end();
+      // A member that was added and has not been started is not down.
+      if (is_alive || member.state != routing::member_state::joining) family.add(is_alive ? 1 : 0, {label("node", member.name)});
+    }
   }
   family_builder zones(out, "kahuna_peer_zone", "Always 1, for each member that has a zone.", MetricType::Gauge);
   for (const auto& member : map.members)

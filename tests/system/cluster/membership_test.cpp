@@ -14,6 +14,7 @@
 #include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/socket.hpp"
 #include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
@@ -178,6 +179,40 @@ CAF_TEST(five replicas survive two failures after the factor was raised under lo
   CAF_CHECK(may_fail(3, 1));
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
+}
+
+CAF_TEST(status reports growth as progress) {
+  constexpr int many = 48;
+  // With their own logs, the partitions move one after the other, which takes some seconds.
+  members_cluster nodes({.node_arguments = {"--partitions", std::to_string(many), "--logs", "own"}});
+  nodes.start_all_and_wait();
+  CAF_REQUIRE_EQUAL(nodes.status(1, "cluster set replication-factor 5"), "set");
+  const auto node = nodes.add_node();
+  CAF_REQUIRE_EQUAL(nodes.status(1, "cluster add " + nodes.entry(node)), "waiting");
+  // The alert on members that are down must not find one that was never started.
+  const auto metrics = http_get(nodes.http_port(1), "/metrics", milliseconds(30'000));
+  CAF_REQUIRE(metrics && metrics->body.find("kahuna_peer_alive{node=\"n3\"}") != std::string::npos);
+  CAF_CHECK(metrics->body.find("kahuna_peer_alive{node=\"n4\"}") == std::string::npos);
+  nodes.start(node);
+  int looks = 0, calm_looks = 0;
+  const auto has_grown = [&] {
+    const auto status = nodes.order(1, "status");
+    if (!status.is_object() || status.value("nodes_alive", 0) != 4) return false;
+    for (const auto& member : status.value("catching_up", json::array())) {
+      if (member["id"] != "n4") continue;
+      CAF_CHECK(member["replicas_wanted"] == many && member["replicas_up_to_date"] < many);
+      ++looks;
+      if (status["health"] == "healthy" && status["nodes_that_may_fail"] == 1) ++calm_looks;
+    }
+    // Three or four replicas never survive two failures.
+    CAF_CHECK(status["nodes_that_may_fail"] <= 1);
+    return !status.contains("partitions_to_move") && nodes.is_ready(node);
+  };
+  CAF_REQUIRE(eventually(milliseconds(120'000), has_grown, milliseconds(100)));
+  // On a busy machine, a node may really be late at some of the looks.
+  CAF_CHECK_GREATER(2 * calm_looks, looks);
+  CAF_CHECK(nodes.log(node).find("receiving replicas") != std::string::npos);
+  CAF_CHECK(nodes.log(node).find("not ready reason=\"this node does not hold its share") == std::string::npos);
 }
 
 CAF_TEST(ephemeral keys outlast every change that takes a replica from its leader) {
