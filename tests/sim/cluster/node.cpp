@@ -442,7 +442,12 @@ void node::has_moved(partition_id partition) {
     return w.at(length + w.draw(0, 200'000), [&board = board_, partition] {
       for (const auto& n : board.nodes)
         if (auto* home = n->is_paused() ? nullptr : n->find_replica(partition))
-          if (auto* shared = n->find_replica(home->last_host())) shared->return_to_own_log(partition, shared->raft().members());
+          if (auto* shared = n->find_replica(home->last_host())) {
+            // A node orders no return by a map that is older than the log's voters, or that changes them.
+            const auto& map = *n->known_map();
+            if (map.version >= shared->raft().members().change_id && map.placements[shared->id().value].is_settled())
+              shared->return_to_own_log(partition, shared->raft().members());
+          }
     });
   }
   auto delay = w.draw(0, 20'000);
