@@ -76,8 +76,15 @@ void raft_core::begin_snapshot(node_id peer, progress& follower) {
   follower.snapshot.emplace();
   follower.snapshot_bytes = 0;
   follower.snapshot->transfer = ++last_transfer_;
-  follower.snapshot->advanced_at = now_;
-  out_.snapshot_orders.push_back({peer, follower.snapshot->transfer, snapshot_order::what::open, 0});
+  order_opening(peer, *follower.snapshot);
+}
+
+// Until it has applied the entry that added a follower, this replica may not know that other partitions have joined the log. The next
+// tick tries again.
+void raft_core::order_opening(node_id peer, snapshot_sending& sending) {
+  const bool is_early = !members().is_voter(peer) && applied_index_ < configurations_.latest().index;
+  sending.advanced_at = is_early ? now_ - patience_for(0) : now_;
+  if (!is_early) out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
 }
 
 void raft_core::end_snapshot(node_id peer, progress& follower) {
@@ -105,9 +112,7 @@ void raft_core::take_snapshot_opened(const snapshot_opened& input) {
   KAHUNA_CHECK(input.index <= applied_index_, input.index, describe());
   // As of before this replica was told of the group at all: it has not applied enough yet. The follower refuses again.
   const auto& as_of = KAHUNA_PLANTED("raft.snapshot_of_the_newest_configuration") ? configurations_.latest() : configurations_.at(input.index);
-  // Before the entry that has added a follower, this replica may not have applied that other partitions have joined the log.
-  const bool is_early = !members().is_voter(input.peer) && input.index < configurations_.latest().index;
-  if (!as_of.members.is_valid() || is_early) {
+  if (!as_of.members.is_valid()) {
     end_snapshot(input.peer, *follower);
     return probe(*follower);
   }
@@ -201,7 +206,7 @@ void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
   if (now_ - sending.advanced_at <= patience_for(bytes)) return;
   sending.advanced_at = now_;
   // The driver may have had no room for another one.
-  if (!sending.is_opened) return out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
+  if (!sending.is_opened) return order_opening(peer, sending);
   if (sending.pieces.empty()) return;
   sending.is_asked = true;
   const auto question = snapshot_question_bit | (sending.acknowledged + sending.pieces.size());
