@@ -22,6 +22,8 @@ struct bounded_version {
   std::uint32_t omitted_bytes = 0;  // not 0: `newest` lacks its value, which has this size
 
   std::size_t held_bytes() const { return newest ? newest->value.size() : 0; }
+  // The size of the value, whether it is held or omitted.
+  std::size_t value_bytes() const { return held_bytes() + omitted_bytes; }
   // Whether it has all that a reader with this bound wants.
   bool serves(std::uint32_t value_bytes_max) const { return omitted_bytes == 0 || omitted_bytes > value_bytes_max; }
 

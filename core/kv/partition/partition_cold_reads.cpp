@@ -109,7 +109,7 @@ void partition_core::load(const std::string& key, std::uint32_t value_bytes_max,
     found = read_or_fetch(key, lacked.is_empty() ? value_bytes_max : std::min(value_bytes_max, lacked.room.share()), lacked,
                           waits_here);
   if (!found) return;
-  const auto bytes = found->held_bytes() + found->omitted_bytes;
+  const auto bytes = found->value_bytes();
   if (bytes <= value_bytes_max && lacked.room.take(bytes) && found->omitted_bytes != 0)
     read_or_fetch(key, any_value_bytes, lacked, waits_here);
 }

@@ -189,8 +189,12 @@ class participant {
   void give_back(const participant_request& asked, const std::vector<participant_read>& reads);
   // Releases the intent lock on the read's bucket, unless the transaction holds a key there.
   void release_needless_intent(const txn::transaction_id& id, const participant_read& read);
-  // Adds the version, and returns the proposal that it rests on.
-  result<proposal_number> read_into(read_answer& found, const participant_read& read, std::uint32_t value_bytes_max);
+  struct read_version {
+    proposal_number rests_on = 0;
+    std::size_t value_bytes = 0;  // whether the value is held or omitted
+  };
+  // Adds the version to the answer.
+  result<read_version> read_into(read_answer& found, const participant_read& read, std::uint32_t value_bytes_max);
   bool is_reader_starving() const;
   void promise_reserved(const partition_request& request, const participant_request& asked,
                         const std::vector<participant_read>& reads, vote verdict);

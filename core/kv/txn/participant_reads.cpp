@@ -90,16 +90,17 @@ void participant::release_needless_intent(const txn::transaction_id& id, const p
     locks_.release(id, bucket);
 }
 
-result<proposal_number> participant::read_into(read_answer& found, const participant_read& read,
-                                               std::uint32_t value_bytes_max) {
-  if (read.is_bucket) return proposal_number{0};
+result<participant::read_version> participant::read_into(read_answer& found, const participant_read& read,
+                                                         std::uint32_t value_bytes_max) {
+  if (read.is_bucket) return read_version{};
   auto current = host_.keys_of(read.space).written(read.key, value_bytes_max);
   if (!current) return current.error();
+  const read_version added{current->rests_on, current->value_bytes()};
   found.newest = std::move(current->newest);
   found.omitted_bytes = current->omitted_bytes;
   found.judged_ms = unix_ms(host_.stamp());
   if (read.space == durability::persistent) host_.note_expiry(passed_expiry_ms(found.newest, found.judged_ms));
-  return current->rests_on;
+  return added;
 }
 
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_read& body,
@@ -107,9 +108,9 @@ void participant::evaluate(const partition_request& request, const participant_r
   auto found = lock_for(request, asked, body, now);
   if (!found) return;
   if (body.is_bucket) return host_.reply_now(request.origin, participant_response(std::move(*found)));
-  const auto rests_on = read_into(*found, body, body.value_bytes_max);
-  if (!rests_on) return host_.reply_now(request.origin, rests_on.error());
-  host_.answer_when_certain(*rests_on, request.origin, std::move(*found), now);
+  const auto added = read_into(*found, body, body.value_bytes_max);
+  if (!added) return host_.reply_now(request.origin, added.error());
+  host_.answer_when_certain(added->rests_on, request.origin, std::move(*found), now);
 }
 
 // After a wait it begins again, and finds the earlier locks held.
@@ -139,12 +140,10 @@ void participant::evaluate(const partition_request& request, const participant_r
   proposal_number rests_on = 0;
   value_room room(voted_bytes_max, reads.size());
   for (std::size_t i = 0; i < verdict.found.size(); ++i) {
-    auto& found = verdict.found[i];
-    const auto proposal = read_into(found, reads[i], std::min(reads[i].value_bytes_max, room.left()));
-    if (!proposal) return host_.reply_now(request.origin, proposal.error());
-    rests_on = std::max(rests_on, *proposal);
-    const auto bytes = found.omitted_bytes + (found.newest ? found.newest->value.size() : 0);
-    if (bytes <= reads[i].value_bytes_max && !room.take(bytes)) verdict.found.resize(i);
+    const auto added = read_into(verdict.found[i], reads[i], std::min(reads[i].value_bytes_max, room.left()));
+    if (!added) return host_.reply_now(request.origin, added.error());
+    rests_on = std::max(rests_on, added->rests_on);
+    if (added->value_bytes <= reads[i].value_bytes_max && !room.take(added->value_bytes)) verdict.found.resize(i);
   }
   if (body.mode == reserve_mode::promised) return promise_reserved(request, asked, reads, std::move(verdict));
   if (body.mode != reserve_mode::unconfirmed)
