@@ -15,6 +15,8 @@ namespace kahuna::kv {
 
 namespace {
 
+// Limits the transactions that share one entry, unless one alone is larger. So each partition has one part in it.
+constexpr std::size_t shared_entry_bytes_max = 256 << 10;
 // These keep a turn short, and its entries small.
 constexpr std::size_t runner_text_bytes_max = 4 << 10;
 constexpr std::size_t runner_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
@@ -33,15 +35,75 @@ std::uint32_t value_bytes_for(const whole_transaction& whole, const key_name& na
   return whole.wanted().at(name).use == value_use::none ? 0 : any_value_bytes;
 }
 
+partition_id partition_of_part(const partition_request& part) { return std::get<participant_request>(part.op).partition; }
+
+std::size_t written_bytes_of(const joint_commit& wanted) {
+  std::size_t bytes = 0;
+  for (const auto& part : wanted.parts)
+    bytes += bytes_of(std::get<participant_commit>(std::get<participant_request>(part.op).body).writes);
+  return bytes;
+}
+
 }  // namespace
 
-whole_transaction_runner::whole_transaction_runner(finder find, timestamp stamp, instant now)
-    : find_(std::move(find)), stamp_(stamp), now_(now) {}
+whole_transaction_runner::whole_transaction_runner(finder find, proposer propose, timestamp stamp, instant now)
+    : find_(std::move(find)), propose_(std::move(propose)), stamp_(stamp), now_(now) {}
 
-std::set<partition_id> whole_transaction_runner::take_written() {
+void whole_transaction_runner::propose() {
   written_bytes_ = 0;
-  return std::exchange(written_, {});
+  propose_(std::exchange(written_, {}));
 }
+
+// --- the commits of managers --------------------------------------------------------------------------------------
+
+std::vector<std::pair<partition_id, manager_news>> whole_transaction_runner::commit_jointly(
+    std::vector<joint_commit> transactions) {
+  std::vector<std::pair<partition_id, manager_news>> refusals;
+  std::set<partition_id> all;
+  for (auto& wanted : transactions) {
+    const auto bytes = written_bytes_of(wanted);
+    if (!written_.empty() && written_bytes_ + bytes > shared_entry_bytes_max) propose();
+    if (auto why = commit(wanted)) {
+      const auto& anchor = wanted.parts.front();
+      manager_news news;
+      news.replies.push_back(
+          {anchor.origin, participant_response(transaction_status{transaction_state::pending, {}, std::move(*why)})});
+      refusals.emplace_back(partition_of_part(anchor), std::move(news));
+      continue;
+    }
+    KAHUNA_SOMETIMES("logs.joint_commit");
+    written_bytes_ += bytes;
+    all.insert(written_.begin(), written_.end());
+  }
+  if (!written_.empty()) propose();
+  // Others may have waited for their locks.
+  for (const auto partition : all) find_(partition)->step(operations{}, now_);
+  return refusals;
+}
+
+// The parts are judged and written in one turn, at one stamp above all that their partitions have given out, so that nothing
+// comes between them.
+std::optional<std::string> whole_transaction_runner::commit(joint_commit& wanted) {
+  auto stamp = stamp_;
+  for (const auto& part : wanted.parts) {
+    const auto* core = find_(partition_of_part(part));
+    // A paused partition is no reason for later transactions to commit in two phases.
+    if (core == nullptr || !core->is_in_charge()) return "its partitions have logs of their own";
+    stamp = std::max(stamp, core->last_stamp());
+  }
+  ++stamp;
+  for (const auto& part : wanted.parts)
+    if (!find_(partition_of_part(part))->can_commit(part, stamp, now_)) return "";
+  for (auto& part : wanted.parts) {
+    auto& asked = std::get<participant_request>(part.op);
+    std::get<participant_commit>(asked.body).prepared = stamp - 1;
+    written_.insert(asked.partition);
+    find_(asked.partition)->commit(part, now_);
+  }
+  return std::nullopt;
+}
+
+// --- transactions in one request ----------------------------------------------------------------------------------
 
 bool whole_transaction_runner::is_spent() const { return work_ >= runner_work_max; }
 
@@ -61,9 +123,11 @@ bool whole_transaction_runner::run(partition_request request) {
   anchor->expired_ms_ = 0;
   anchor->stamp_ = anchor->last_stamp();
   request.commands_max = commands_to_run(*anchor, std::get<transaction_request>(request.op).step);
-  if (try_to_run(*anchor, request)) return true;
-  KAHUNA_SOMETIMES("transaction.whole_takes_locks");
-  anchor->hand_to_manager(std::move(request));
+  if (!try_to_run(*anchor, request)) {
+    KAHUNA_SOMETIMES("transaction.whole_takes_locks");
+    anchor->hand_to_manager(std::move(request));
+  }
+  if (written_bytes_ > shared_entry_bytes_max) propose();
   return true;
 }
 

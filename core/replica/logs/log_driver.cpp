@@ -17,7 +17,7 @@ namespace kahuna::replica {
 namespace {
 
 constexpr log_index never{std::numeric_limits<std::uint64_t>::max()};
-// Limits an entry with parts of several partitions, unless one part alone is larger.
+// Limits an entry with parts of several partitions, unless one part or one transaction alone is larger.
 constexpr std::size_t joint_bytes_max = 1 << 20;
 // Reads of other partitions in the shared log have the partition's number above this bit. Below it they have the last bits of
 // the epoch, since each epoch's core counts its reads anew.
@@ -42,13 +42,15 @@ shared_bytes payload_from(std::string encoded) {
 // The payloads of entries that are proposed together.
 class joint_entries {
  public:
-  void add_own(std::vector<std::string> payloads) {
+  // `is_bound`: the only part goes into the first entry, however large that becomes.
+  void add_own(std::vector<std::string> payloads, bool is_bound) {
     std::size_t at = 0;
-    for (auto& payload : payloads) entry_for(at, payload.size()).own = std::move(payload);
+    for (auto& payload : payloads) entry_for(at, payload.size(), is_bound).own = std::move(payload);
   }
-  void add(partition_id partition, const std::vector<std::pair<log_index, std::string>>& parts) {
+  void add(partition_id partition, const std::vector<std::pair<log_index, std::string>>& parts, bool is_bound) {
     std::size_t at = 0;
-    for (const auto& [index, payload] : parts) append_part(entry_for(at, payload.size()).others, {partition, index, payload});
+    for (const auto& [index, payload] : parts)
+      append_part(entry_for(at, payload.size(), is_bound).others, {partition, index, payload});
   }
   void move_to(partition_id own, std::vector<shared_bytes>& proposals) {
     for (auto& entry : entries_) {
@@ -65,11 +67,11 @@ class joint_entries {
 
   // Returns the first entry from `at` on that has room, and moves `at` past it: an entry has at most one part of a partition,
   // and the parts stay in order.
-  entry& entry_for(std::size_t& at, std::size_t bytes) {
+  entry& entry_for(std::size_t& at, std::size_t bytes, bool is_bound) {
     const auto is_full = [&](const entry& e) {
       return e.others.size() + (e.own ? e.own->size() : 0) + bytes > joint_bytes_max;
     };
-    while (at < entries_.size() && is_full(entries_[at])) ++at;
+    while (!is_bound && at < entries_.size() && is_full(entries_[at])) ++at;
     if (at == entries_.size()) entries_.emplace_back();
     return entries_[at++];
   }
@@ -496,12 +498,14 @@ log_index log_driver::next_index(carried& c) {
   return ++c.proposed;
 }
 
-void log_driver::gather() {
+void log_driver::gather(const std::set<partition_id>& as_one) {
   joint_entries together;
   for (auto& [partition, c] : carried_) {
     if (!c.core->has_ready()) continue;
     auto ready = c.core->take_ready();
     collect(partition, ready);
+    const bool is_bound = as_one.contains(partition);
+    KAHUNA_CHECK(!is_bound || ready.proposals.size() == 1, partition, ready.proposals.size());
     if (ready.proposals.empty()) continue;
     pending_.raft.proposal_term = role_.term;
     if (carried_.size() == 1 && partition == settings_.log) {
@@ -509,11 +513,11 @@ void log_driver::gather() {
     } else if (partition == settings_.log) {
       std::vector<std::string> payloads;
       for (const auto& batch : ready.proposals) payloads.push_back(settings_.encode(*batch));
-      together.add_own(std::move(payloads));
+      together.add_own(std::move(payloads), is_bound);
     } else {
       std::vector<std::pair<log_index, std::string>> parts;
       for (const auto& batch : ready.proposals) parts.emplace_back(next_index(c), settings_.encode(*batch));
-      together.add(partition, parts);
+      together.add(partition, parts, is_bound);
     }
   }
   together.move_to(settings_.log, pending_.raft.proposals);

@@ -252,7 +252,8 @@ class log_driver {
   void step_added(instant now);
   readiness readiness_for(partition_id partition, log_index index) const;
   void leave(partition_id partition, const raft::configuration& members, bool has_keys, term_id next_term, instant now);
-  void gather();
+  // Moves what the cores owe into `pending_`. The partitions in `as_one` have one batch each, and these get the same entry.
+  void gather(const std::set<partition_id>& as_one = {});
   void go_on_leaving(instant now);
   bool holds_transactions() const;
   void note_gaps();
@@ -269,10 +270,7 @@ class log_driver {
   // --- log_driver_turns.cpp
   void evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
                         const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now);
-  void commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
-  void run_whole(timestamp stamp, instant now);
-  std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
-  void propose_as_one(const std::set<partition_id>& partitions);
+  void run_transactions(std::vector<kv::joint_commit> commits, timestamp stamp, instant now);
 
   // --- log_driver_snapshots.cpp
   void open_for(const raft::snapshot_order& order, driver_outputs& outputs);

@@ -1,18 +1,14 @@
 // The requests of a turn, and the transactions over several partitions of one log, whose parts are proposed as one entry.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
-#include "core/base/check.hpp"
-#include "core/base/test_hooks/sometimes.hpp"
-#include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_driver.hpp"
 
 namespace kahuna::replica {
 
 namespace {
 
-// Limits the transactions that are committed by one entry, unless one alone is larger. So each partition has one part in it.
-constexpr std::size_t joint_commits_bytes_max = 256 << 10;
 // While the store is full, it is asked again after this time.
 constexpr std::chrono::milliseconds full_store_pause{10};
 
@@ -94,14 +90,7 @@ driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transaction
   next_turn_ = admission_.go_on(present, now);
   // Earlier proposals get entries of their own.
   gather();
-  if (!transactions.empty()) {
-    commit_jointly(std::move(transactions), stamp, now);
-    gather();
-  }
-  if (!whole_.empty()) {
-    run_whole(stamp, now);
-    gather();
-  }
+  if (!transactions.empty() || !whole_.empty()) run_transactions(std::move(transactions), stamp, now);
   // A request that has waited for a commit may have begun long work.
   if (!next_turn_ && present.has_slice()) next_turn_ = duration{};
   if (is_applying_) {
@@ -111,95 +100,25 @@ driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transaction
   return std::exchange(pending_, {});
 }
 
-void log_driver::run_whole(timestamp stamp, instant now) {
-  kv::whole_transaction_runner whole([this](partition_id partition) { return find(partition); }, stamp, now);
-  // An entry of a partition's own log has only that partition's batch.
-  const auto propose = [&] {
-    const auto partitions = whole.take_written();
-    if (!partitions.empty()) is_shared() ? propose_as_one(partitions) : gather();
-  };
-  for (auto left = whole_.size(); left != 0 && !whole.is_spent(); --left) {
+void log_driver::run_transactions(std::vector<kv::joint_commit> commits, timestamp stamp, instant now) {
+  kv::whole_transaction_runner runner([this](partition_id partition) { return find(partition); },
+                                      [this](const std::set<partition_id>& as_one) { gather(as_one); }, stamp, now);
+  if (!commits.empty()) {
+    auto refusals = runner.commit_jointly(std::move(commits));
+    std::ranges::move(refusals, std::back_inserter(pending_.managers));
+    // This is what has waited for their locks.
+    gather();
+  }
+  if (whole_.empty()) return;
+  for (auto left = whole_.size(); left != 0 && !runner.is_spent(); --left) {
     auto request = std::move(whole_.front());
     whole_.pop_front();
     const auto origin = request.origin;
-    if (!whole.run(std::move(request)))
+    if (!runner.run(std::move(request)))
       pending_.replies.push_back({origin, error{errc::not_leader, "the partition is changing its log; retry"}});
-    if (whole.written_bytes() > joint_commits_bytes_max) propose();
   }
-  propose();
-  pending_.transactions.add(whole.ended());
-}
-
-void log_driver::commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now) {
-  const auto bytes_of = [](const kv::joint_commit& wanted) {
-    std::size_t bytes = 0;
-    for (const auto& part : wanted.parts)
-      bytes += kv::bytes_of(std::get<kv::participant_commit>(std::get<kv::participant_request>(part.op).body).writes);
-    return bytes;
-  };
-  std::set<partition_id> all;
-  std::set<partition_id> together;  // have parts in the next entry
-  std::size_t bytes = 0;
-  for (auto& wanted : transactions) {
-    const auto more = bytes_of(wanted);
-    if (!together.empty() && bytes + more > joint_commits_bytes_max) {
-      propose_as_one(std::exchange(together, {}));
-      bytes = 0;
-    }
-    if (auto refusal = commit(wanted, stamp, now, together)) {
-      const auto& anchor = wanted.parts.front();
-      kv::manager_news news;
-      news.replies.push_back({anchor.origin, kv::participant_response(kv::transaction_status{
-                                                 kv::transaction_state::pending, {}, std::move(*refusal)})});
-      pending_.managers.emplace_back(std::get<kv::participant_request>(anchor.op).partition, std::move(news));
-      continue;
-    }
-    KAHUNA_SOMETIMES("logs.joint_commit");
-    bytes += more;
-    all.insert(together.begin(), together.end());
-  }
-  if (!together.empty()) propose_as_one(together);
-  // Others may have waited for their locks.
-  for (const auto partition : all) find(partition)->step(kv::operations{}, now);
-}
-
-// The parts are judged and written in one turn, at one stamp above all that their partitions have given out, so that nothing
-// comes between them. Returns why they can't be one entry; nothing is written then.
-std::optional<std::string> log_driver::commit(kv::joint_commit& wanted, timestamp stamp, instant now,
-                                              std::set<partition_id>& partitions) {
-  const auto partition_of = [](const kv::partition_request& part) {
-    return std::get<kv::participant_request>(part.op).partition;
-  };
-  for (const auto& part : wanted.parts) {
-    const auto found = carried_.find(partition_of(part));
-    // A paused partition is no reason for later transactions to commit in two phases.
-    if (found == carried_.end() || !found->second.core->is_in_charge()) return "its partitions have logs of their own";
-    stamp = std::max(stamp, found->second.core->last_stamp());
-  }
-  ++stamp;
-  for (const auto& part : wanted.parts)
-    if (!find(partition_of(part))->can_commit(part, stamp, now)) return "";
-  for (auto& part : wanted.parts) {
-    auto& asked = std::get<kv::participant_request>(part.op);
-    std::get<kv::participant_commit>(asked.body).prepared = stamp - 1;
-    partitions.insert(asked.partition);
-    find(asked.partition)->commit(part, now);
-  }
-  return std::nullopt;
-}
-
-void log_driver::propose_as_one(const std::set<partition_id>& partitions) {
-  std::string entry;
-  for (const auto partition : partitions) {
-    auto& c = carried_.at(partition);
-    auto ready = c.core->take_ready();
-    collect(partition, ready);
-    KAHUNA_CHECK(ready.proposals.size() == 1, partition, ready.proposals.size());
-    const auto index = partition == settings_.log ? log_index{} : next_index(c);
-    append_part(entry, {partition, index, settings_.encode(*ready.proposals.front())});
-  }
-  pending_.raft.proposal_term = role_.term;
-  pending_.raft.proposals.emplace_back(std::move(entry));
+  runner.propose();
+  pending_.transactions.add(runner.ended());
 }
 
 }  // namespace kahuna::replica
