@@ -66,7 +66,7 @@ kahuna_library(core_redis DIRECTORY core/redis DEPENDS core_api LINK lua PLANTED
 kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_redis core_script LINK absl::node_hash_map PLANTED)
 kahuna_library(core_coordination DIRECTORY core/kv/coordination DEPENDS core_txn PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
-kahuna_library(core_partition DIRECTORY core/kv/partition DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
+kahuna_library(core_partition DIRECTORY core/kv/partition SUBFOLDERS parts DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
 kahuna_library(core_replica DIRECTORY core/replica SUBFOLDERS leaders logs DEPENDS core_partition PLANTED)
 kahuna_library(messages DIRECTORY messages DEPENDS codec core_access core_raft)
 kahuna_library(persistence DIRECTORY persistence SUBFOLDERS rocksdb DEPENDS core_access core_raft core_mvcc codec LINK rocksdb isal PLANTED)

@@ -264,9 +264,10 @@ void sweep(self_pointer self, const sweep_tick& due) {
   const auto at = std::lower_bound(all.begin(), all.end(), due.partition.value_or(partition_id{}));
   if (at == all.end()) return;
   state.driver->find(*at)->step(kv::sweep{state.settings.clock->now(), due.history}, now_of(*self));
-  if (auto& core = *state.driver->find(*at); core.take_history_news())
-    post(self, state.cluster, history_measured{*at, core.census().usage(), core.census().has_seen_shortage(), core.sweep_progress()});
-  if (const auto is_building = state.driver->find(*at)->take_index_news())
+  auto& work = state.driver->find(*at)->background();
+  if (work.take_history_news())
+    post(self, state.cluster, history_measured{*at, work.census().usage(), work.census().has_seen_shortage(), work.sweep_progress()});
+  if (const auto is_building = work.take_index_news())
     state.settings.events->write(severity::info, *is_building ? "building the index" : "index built", {{"partition", std::to_string(at->value)}});
   if (const auto next = std::next(at); next != all.end()) post_to_self<partition_message>(self, sweep_tick{due.history, *next});
 }
@@ -329,7 +330,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](reads_judged& judged) {
         auto& current = self->state;
         if (judged.is_confirmed) {
-          current.driver->take_confirmed(judged.reads, now_of(*self));
+          current.driver->take_confirmed(judged.reads);
         } else if (current.driver->leads_in(judged.reads.led.term)) {
           partition_outputs asked;
           asked.reads = std::move(judged.reads.reads);

@@ -32,6 +32,7 @@ class partition {
     store_ = std::move(*opened);
     core_ = std::make_unique<kv::partition_core>(
         partition_id{3}, options, *store_, [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
+    core_->enter_log(leadership_);
     lead();
     constexpr std::uint64_t keys_of_an_entry = 100;
     for (std::uint64_t number = 0; number < key_count;) {
@@ -52,13 +53,13 @@ class partition {
 
   void lead() {
     entry_of({}, raft::entry_kind::no_op);
-    core_->step(raft::role_change{raft::role_kind::leader, term_, node_id{1}, last_}, now_);
-    core_->step(raft::lease_grant{term_, now_ + std::chrono::hours(1)}, now_);
+    tell_role({raft::role_kind::leader, term_, node_id{1}, last_});
+    leadership_.on_lease({term_, now_ + std::chrono::hours(1)});
     commit();
     KAHUNA_CHECK(core_->is_serving(), core_->describe());
   }
 
-  void follow() { core_->step(raft::role_change{raft::role_kind::follower, term_, node_id{2}, {}}, now_); }
+  void follow() { tell_role({raft::role_kind::follower, term_, node_id{2}, {}}); }
 
   kv::partition_request request_of(kv::operation op) {
     const auto number = ++last_request_;
@@ -103,6 +104,11 @@ class partition {
   log_index last_index() const { return last_; }
 
  private:
+  void tell_role(const raft::role_change& role) {
+    leadership_.on_role(role);
+    core_->step(role, now_);
+  }
+
   std::shared_ptr<persistence::ordered_store> open(place where) {
     if (where == place::memory) return std::make_shared<persistence::memory_store>();
     auto opened = persistence::open_rocksdb({.path = directory_.path("data"), .kept = persistence::journal::none, .may_create = true, .nearby = persistence::data_store_writes, .groups = persistence::data_store_groups});
@@ -113,6 +119,7 @@ class partition {
   scratch_directory directory_;
   std::shared_ptr<persistence::ordered_store> disk_;
   std::unique_ptr<persistence::data_store> store_;
+  kv::log_leadership leadership_;
   std::unique_ptr<kv::partition_core> core_;
   instant now_{std::chrono::seconds(100)};
   term_id term_{1};
@@ -188,7 +195,7 @@ enum class reading : std::uint8_t { cached, stored, absent };
 
 void read(benchmark::State& state, reading what) {
   kv::partition_options options;
-  if (what != reading::cached) options.cache_bytes_max = 0;
+  if (what != reading::cached) options.cache = std::make_shared<kv::node_cache>(0);
   partition led(place::rocksdb, options);
   const auto key_read = [&](std::uint64_t number) { return what == reading::absent ? key_of(number) + "?" : key_of(number); };
   prng dice(1);

@@ -16,8 +16,8 @@ void time_budget::spend(instant began, instant ended) {
   if (debt_ > debt_max) paused_until_ = ended + debt_ * 4 / 3;
 }
 
-void admission_queue::take(host& log, partition_id partition, std::span<partition_request> requests,
-                           const std::shared_ptr<const memory_claim>& held, instant now) {
+void admission_queue::admit(host& log, partition_id partition, std::span<partition_request> requests,
+                            const std::shared_ptr<const memory_claim>& held, instant now) {
   // A replica that does not lead refuses everything at once, except reads that have their leader's read index.
   const auto term = log.leading_term(partition);
   for (auto& request : requests) {
@@ -107,7 +107,7 @@ bool admission_queue::refuse_if_stale(host& log, const waiting& one, instant now
 bool admission_queue::take_next(host& log, instant now) {
   if (log.has_slice()) {
     const auto began = log.clock();
-    log.take_slice();
+    log.run_slice();
     charge(lane_of(cost_class::scan), began, log.clock());
     return true;
   }

@@ -56,7 +56,7 @@ class admission_queue {
     virtual bool is_serving(partition_id partition) = 0;
     virtual partition_core::progress evaluate(partition_id partition, std::span<partition_request> requests) = 0;
     virtual bool has_slice() = 0;
-    virtual void take_slice() = 0;
+    virtual void run_slice() = 0;
     virtual std::size_t proposed_bytes() = 0;
     virtual bool is_store_lagging() = 0;
     virtual void refuse(std::uint64_t origin, error why) = 0;
@@ -65,8 +65,8 @@ class admission_queue {
   explicit admission_queue(std::shared_ptr<time_budget> budget) : budget_(std::move(budget)) {}
 
   // Evaluates the requests in order, except those that have to wait. They keep `held` meanwhile.
-  void take(host& log, partition_id partition, std::span<partition_request> requests,
-            const std::shared_ptr<const memory_claim>& held, instant now);
+  void admit(host& log, partition_id partition, std::span<partition_request> requests,
+             const std::shared_ptr<const memory_claim>& held, instant now);
   // Evaluates what may go on. Returns when to call again. nullopt: after the next input, and a few times a second.
   std::optional<duration> go_on(host& log, instant now);
   void forget(std::vector<std::uint64_t> origins);

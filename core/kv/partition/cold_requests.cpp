@@ -1,7 +1,6 @@
 #include "core/kv/partition/cold_requests.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -63,13 +62,11 @@ cold_requests::order cold_requests::take(std::uint64_t number) {
   return std::move(ended.mapped());
 }
 
-std::vector<partition_request> cold_requests::take_all() {
-  std::vector<partition_request> all;
-  for (auto& [number, one] : std::exchange(orders_, {})) std::ranges::move(one.requests, std::back_inserter(all));
+void cold_requests::forget_orders() {
+  orders_.clear();
   keys_.clear();
   background_.clear();
   transactions_.clear();
-  return all;
 }
 
 void cold_requests::drop_if(const std::function<bool(const partition_request&)>& is_dropped) {

@@ -1,7 +1,7 @@
 // The requests of a partition that wait until what they read is fetched from the disk.
 //
 // Invariants:
-//   1. A request is returned exactly once.
+//   1. A request is returned or dropped exactly once.
 //   2. A request for a key that is being fetched waits for that fetch. So requests for one key stay in their order, and a
 //      popular key is fetched once. The requests of one transaction stay in their order likewise.
 //   3. A fetched version is returned only if no entry has changed its key since the fetch was ordered.
@@ -68,9 +68,10 @@ class cold_requests {
     std::optional<background_work> work{};      // that has waited for it
   };
   order take(std::uint64_t number);
-  std::vector<partition_request> take_all();
-  // Requires that the dropped requests belong to no transaction.
+  // Requires that the dropped requests belong to no transaction, unless forget_orders() follows.
   void drop_if(const std::function<bool(const partition_request&)>& is_dropped);
+  // The ends of the orders under way will find nothing. Requires that no request waits.
+  void forget_orders();
 
   std::size_t size() const;
 

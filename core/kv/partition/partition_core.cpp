@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <sstream>
-#include <unordered_set>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -10,38 +9,22 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/state_machine.hpp"
-#include "core/routing/history_rules.hpp"
 
 namespace kahuna::kv {
 
-namespace {
-
-// Ephemeral keys forgotten a sweep: at five sweeps a second, a million in ten seconds over 16 partitions.
-constexpr std::size_t keys_forgotten_per_sweep_max = 2'000;
-// An idle partition logs an empty entry so long after an expiry, and thus at most so often.
-constexpr std::uint64_t idle_expiry_delay_ms = 3'000;
-
-}  // namespace
-
 partition_core::partition_core(partition_id id, partition_options options, partition_store& store, batch_decoder decode)
-    : id_(id), options_(options), store_(store), decode_(std::move(decode)), applied_index_(store.applied_index()),
-      held_(options.history_held_for),
-      persistent_(id, store, options.cache != nullptr ? options.cache : std::make_shared<node_cache>(options.cache_bytes_max), held_),
-      kept_(options_, store), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
-      session_manager_(*this, participant_, sessions_, options.slice_keys), feed_(*this, store, transactions_, ephemeral_, participant_, held_), modes_(store),
-      history_(store, options.history), census_(store), memory_(options) {
-  etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
-  cold_.requests = cold_requests(persistent_.life());
-  clock_.observe(store.applied_stamp());
-  if (auto damage = kept_.load()) fail(std::move(*damage));
-  if (auto transactions = store.load_transactions())
-    transactions_.load(std::move(*transactions));
-  else
-    fail(transactions.error());
-  if (const auto sessions = store.load_sessions())
-    sessions_.load(*sessions);
-  else
-    fail(sessions.error());
+    : context_(id, std::move(options), store, std::move(decode)),
+      contents_(context_),
+      serving_(context_, contents_),
+      cold_(context_, contents_),
+      ephemeral_space_(id, context_.time.clock, context_.options.ephemeral_budget),
+      writer_(context_, contents_, serving_, cold_, ephemeral_space_, services_, answers_, [this](error damage) { fail(std::move(damage)); }),
+      services_(context_, contents_, ephemeral_space_, writer_),
+      answers_(context_, serving_, cold_, services_.transactions),
+      ephemeral_(context_, contents_, serving_, ephemeral_space_, services_, answers_),
+      followers_(context_, contents_, serving_, services_, answers_),
+      background_(context_, contents_, serving_, cold_, ephemeral_space_, services_, writer_) {
+  if (auto damage = contents_.load()) fail(std::move(*damage));
 }
 
 partition_core::~partition_core() = default;
@@ -50,433 +33,331 @@ void partition_core::step(partition_input input, instant now) {
   begin_step(now);
   std::visit(overloaded{
                  [&](operations& work) {
-                   clock_.observe(work.stamp);
-                   for (auto& request : work.requests) take_request(std::move(request), now);
+                   context_.time.clock.observe(work.stamp);
+                   for (auto& request : work.requests) on_request(std::move(request), now);
                    wake(now);
                  },
-                 [&](const committed_entries& entries) {
-                   take_committed(entries, now);
+                 [&](const committed_entries& committed) {
+                   for (const auto& entry : committed.entries)
+                     if (!fault()) apply(entry, now);
                    resume(now);  // the no-op may have been among them
                  },
-                 [&](const kv::sweep& due) { take_sweep(due, now); },
-                 [&](const raft::role_change& change) { take_role(change, now); },
-                 [&](const raft::lease_grant& lease) {
-                   if (!is_handing_over_) answers_.set_lease(lease);
+                 [&](const kv::sweep& due) {
+                   background_.on_setting(due.history);
+                   sweep(due.stamp, now);
+                   background_.step_census(due);
                  },
+                 [&](const raft::role_change& change) { on_role(change); },
                  [&](const raft::handover& change) {
-                   take_handover(change);
+                   on_handover(change);
                    resume(now);
                  },
-                 [&](const std::vector<raft::read_answer>& answers) { take_read_answers(answers); },
-                 [&](const routing::partition_room& room) { take_room(room); },
-                 [&](const gone_requesters& gone) { forget(gone); },
-                 [&](const next_slice& due) { take_slice(due.stamp, now); },
+                 [&](const routing::partition_room& room) {
+                   if (!room.takes_data) KAHUNA_SOMETIMES("partition.refuses_data");
+                   context_.room = room;
+                   background_.on_room(room);
+                 },
+                 [&](gone_requesters& gone) { forget(std::move(gone.origins)); },
+                 [&](const next_slice& due) { on_slice(due.stamp, now); },
              },
              input);
   end_step(now);
 }
 
-partition_core::progress partition_core::take(std::span<partition_request> requests, timestamp stamp, instant now,
-                                              partition_core* host) {
-  const auto answered_bytes = [this] { return memory_.large_bytes_of_turn() + proposed_bytes(); };
+partition_core::progress partition_core::take(std::span<partition_request> requests, timestamp stamp, instant now) {
+  const auto answered_bytes = [this] { return context_.memory.large_bytes_of_turn() + proposals().bytes(); };
   begin_step(now);
-  clock_.observe(stamp);
-  host_ = host != this ? host : nullptr;
+  context_.time.clock.observe(stamp);
   progress done;
   while (done.taken < requests.size() && !done.is_last_large) {
     const auto before = answered_bytes();
-    take_request(std::move(requests[done.taken++]), now);
+    on_request(std::move(requests[done.taken++]), now);
     done.is_last_large = answered_bytes() > before + small_bytes_max;
   }
-  host_ = nullptr;
   wake(now);
   end_step(now);
   return done;
 }
 
+partition_core::due_requests partition_core::take_fetched(std::uint64_t number, instant now) {
+  if (auto damage = contents_.modes.on_fetched(number)) fail(std::move(*damage));
+  auto ended = cold_.take_fetched(number);
+  if (ended.work && background_.on_fetched(*ended.work)) step(committed_entries{}, now);
+  auto held = claim_large(ended.requests, bytes_while_waiting, context_.options.request_budget);
+  return {std::move(ended.requests), std::move(held)};
+}
+
 void partition_core::begin_step(instant now) {
-  now_ = now;
-  held_.take_time(now);
+  context_.time.now = now;
+  contents_.held.take_time(now);
 }
 
 void partition_core::end_step(instant now) {
   if (is_serving()) {
-    expired_ms_ = 0;  // of the last operation
-    feed_.answer_ephemeral(now);
+    context_.time.expired_ms = 0;  // of the last operation
+    services_.feed.answer_ephemeral(now);
   }
-  memory_.claim(held_elsewhere());
+  context_.memory.claim(answers_.held_elsewhere());
 }
 
 void partition_core::resume(instant now) {
-  if (is_serving() && !has_begun_serving_) begin_serving(now);
-  while (is_serving() && !waiting_for_no_op_.empty()) evaluate_without_waiting(take_first_waiting(), now);
+  if (is_serving() && !services_.has_begun()) begin_serving(now);
+  while (is_serving() && serving_.waiting() != 0) evaluate_without_waiting(serving_.take_first(), now);
   wake(now);
   if (!is_serving()) return;
-  feed_.answer_due(now);
-  etcd_->continue_after_applied(now);
-  if (long_.is_sweep_missed) sweep(clock_.last(), now);
+  services_.feed.answer_due(now);
+  services_.etcd_keys->continue_after_applied(now);
+  if (background_.is_sweep_due()) sweep(last_stamp(), now);
 }
 
-partition_request partition_core::take_first_waiting() {
-  auto request = std::move(waiting_for_no_op_.front());
-  waiting_for_no_op_.pop_front();
-  memory_.let_go(bytes_while_waiting(request));
-  stamp_ = clock_.last();
-  return request;
+void partition_core::sweep(timestamp stamp, instant now) {
+  background_.sweep(stamp, now);
+  wake(now);
 }
 
-void partition_core::take_slice(timestamp stamp, instant now) {
+bool partition_core::has_slice() const {
+  return serving_.is_unfinished() ? serving_.may_evaluate() : is_serving() && (services_.sessions.has_slice() || services_.feed.has_slice());
+}
+
+void partition_core::on_slice(timestamp stamp, instant now) {
   if (!has_slice()) return;
-  clock_.observe(stamp);
-  stamp_ = clock_.last();
-  expired_ms_ = 0;
-  if (std::exchange(long_.is_unfinished, false)) {
-    if (!etcd_->go_on_ending_lease()) {
+  context_.time.clock.observe(stamp);
+  context_.time.begin(now);
+  if (serving_.is_unfinished()) {
+    serving_.begin_slice();
+    if (!services_.etcd_keys->go_on_ending_lease()) {
       // It waits for its reads, since a miss would make it begin again.
-      auto unfinished = take_first_waiting();
+      auto unfinished = serving_.take_first();
       evaluate(unfinished, now);
     }
-  } else if (session_manager_.has_slice()) {
-    session_manager_.take_slice(now);
+  } else if (services_.sessions.has_slice()) {
+    services_.sessions.take_slice(now);
   }
-  if (!long_.is_unfinished) etcd_->forget_slices();
+  if (!serving_.is_unfinished()) services_.etcd_keys->forget_slices();
   resume(now);
 }
 
+void partition_core::propose_empty_entry() {
+  KAHUNA_CHECK(is_serving(), describe());
+  if (!proposals().is_open()) writer_.open_batch();
+}
+
 bool partition_core::has_ready() const {
-  return proposals_.is_open() || answers_.wants_read() || !ready_.is_empty() || memory_.has_turn_to_end(held_elsewhere());
+  return proposals().is_open() || !context_.ready.is_empty() || context_.memory.has_turn_to_end(answers_.held_elsewhere());
 }
 
 partition_ready partition_core::take_ready() {
-  close_batch();
-  if (answers_.wants_read()) ready_.reads.push_back(answers_.take_read());
-  memory_.end_turn(held_elsewhere());
-  return std::exchange(ready_, {});
+  writer_.close_batch();
+  context_.memory.end_turn(answers_.held_elsewhere());
+  return std::exchange(context_.ready, {});
 }
 
 // --- leading and following ----------------------------------------------------------------------------------------
 
-void partition_core::take_role(const raft::role_change& change, instant) {
-  const bool is_same_leadership =
-      is_leader() && change.role == raft::role_kind::leader && change.term == role_.term;
-  if (!is_same_leadership) is_leader() ? drop_overlay() : refuse_waiting_requests();
-  role_ = change;
-  is_handing_over_ = false;
-  if (!is_same_leadership) answers_.set_lease(std::nullopt);
+void partition_core::enter_log(log_leadership& log) {
+  KAHUNA_CHECK(context_.log == nullptr || context_.log == &log, describe());
+  context_.log = &log;
+}
+
+void partition_core::leave_log() {
+  on_role({raft::role_kind::follower, serving_.term(), no_node, {}});
+  contents_.modes.stop_verifying();
+  context_.log = nullptr;
+}
+
+void partition_core::on_role(const raft::role_change& change) {
+  const bool leads = change.role == raft::role_kind::leader;
+  KAHUNA_CHECK(!leads || (context_.log != nullptr && context_.log->role().role == raft::role_kind::leader), describe());
+  if (!leads || !serving_.leads_in(change.term)) serving_.is_leader() ? drop_overlay() : refuse_waiting_requests();
+  serving_.on_role(change);
 }
 
 // The lease no longer counts from here on: what was read is answered already, or waits to be confirmed.
-void partition_core::take_handover(const raft::handover& change) {
-  if (!is_leader() || change.term != role_.term || KAHUNA_PLANTED("partition.lease_kept_in_a_handover")) return;
-  is_handing_over_ = change.is_under_way;
-  if (!is_handing_over_) return;
-  answers_.set_lease(std::nullopt);
-  // A planned move waits for proposals, but not for confirmations: a write that lacks one would end with an unknown outcome. An
-  // entry that is proposed now confirms the leadership too.
-  if (!answers_.has_unconfirmed_write()) return;
-  open_batch();
-  answers_.confirm_by(proposals_.last());
+void partition_core::on_handover(const raft::handover& change) {
+  if (!serving_.leads_in(change.term) || KAHUNA_PLANTED("partition.lease_kept_in_a_handover")) return;
+  serving_.on_handover(change.is_under_way);
+  if (change.is_under_way) answers_.confirm_writes_by_entry();
 }
 
-void partition_core::take_room(const routing::partition_room& room) {
-  if (!room.takes_data) KAHUNA_SOMETIMES("partition.refuses_data");
-  room_ = room;
-  history_.press(room);
-}
-
-void partition_core::refuse_waiting_requests() {
-  const auto refuse = [&](const partition_request& request) {
-    memory_.let_go(bytes_while_waiting(request));
-    reply_now(request.origin, not_leader_of(id_));
-  };
-  std::ranges::for_each(cold_.requests.take_all(), refuse);
-  std::ranges::for_each(std::exchange(waiting_for_no_op_, {}), refuse);
+void partition_core::begin_serving(instant now) {
+  if (auto damage = contents_.modes.begin()) return fail(std::move(*damage));
+  // The first entry of a group is its first leader's no-op: before that there was no reader.
+  if (serving_.no_op_index() > log_index{1}) contents_.held.hold_all();
+  contents_.held.note_scopes(context_.store.scopes());
+  services_.begin(serving_.term(), now);
 }
 
 // What was proposed may still be committed by the next leader, which this one cannot know. The client finds out by repeating
 // the request under its identity.
 void partition_core::drop_overlay() {
   refuse_waiting_requests();
-  for (auto& reply : answers_.take_unapplied()) release(reply, KAHUNA_PLANTED("partition.acknowledged_when_leadership_is_lost"));
-  for (auto& reply : answers_.take_unconfirmed()) release(reply, false);
-  if (!proposals_.is_empty()) KAHUNA_SOMETIMES("partition.overlay_dropped");
-  if (ephemeral_.store().keys() != 0) KAHUNA_SOMETIMES("partition.ephemeral_keys_dropped");
-  proposals_ = {};
-  ready_.proposals.clear();  // of the old term: Raft would drop them
-  ready_.reads.clear();
-  if (!KAHUNA_PLANTED("partition.overlay_kept")) persistent_.drop_overlay();
-  kept_.drop_overlay();
-  if (!KAHUNA_PLANTED("partition.ephemeral_keys_survive")) ephemeral_.store().clear();
-  ephemeral_window_ = {};
-  ephemeral_from_ = {};
-  sweep_under_way_ = 0;
-  long_ = {};
-  history_.reset();
-  held_.clear();
-  end_serving();
+  answers_.refuse_all();
+  if (!proposals().is_empty()) KAHUNA_SOMETIMES("partition.overlay_dropped");
+  context_.proposals = {};
+  context_.ready.proposals.clear();  // of the old term: Raft would drop them
+  if (!KAHUNA_PLANTED("partition.overlay_kept")) contents_.persistent.drop_overlay();
+  contents_.kept.drop_overlay();
+  ephemeral_.drop();
+  serving_.drop_long_work();
+  background_.drop_sweep();
+  contents_.held.clear();
+  contents_.modes.end();
+  services_.end();
   KAHUNA_CHECK(pending_requests() == 0 && pending_bytes() == 0, describe());
+}
+
+void partition_core::fail(error damage) {
+  serving_.on_damage(std::move(damage));
+  contents_.modes.stop_verifying();
+  drop_overlay();
+}
+
+void partition_core::drop_waiting_if(const std::function<bool(const partition_request&)>& is_dropped) {
+  const auto lets_go = [&](const partition_request& request) {
+    if (!is_dropped(request)) return false;
+    context_.memory.let_go(bytes_while_waiting(request));
+    return true;
+  };
+  cold_.drop_if(lets_go);
+  serving_.drop_if(lets_go);
+}
+
+void partition_core::refuse_waiting_requests() {
+  drop_waiting_if([&](const partition_request& request) {
+    answers_.send_now(request.origin, not_leader_of(context_.id));
+    return true;
+  });
+  cold_.forget_orders();
+}
+
+void partition_core::forget(std::vector<std::uint64_t> origins) {
+  for (const auto origin : origins) services_.forget(origin);
+  std::ranges::sort(origins);
+  // A write is done even if its client is gone.
+  drop_waiting_if([&](const partition_request& request) {
+    return wait_ms_of(request.op) != 0 && std::ranges::binary_search(origins, request.origin);
+  });
 }
 
 // --- applying -----------------------------------------------------------------------------------------------------
 
-void partition_core::take_committed(const committed_entries& input, instant now) {
-  for (const auto& entry : input.entries) {
-    if (fault_) return;
-    apply(entry, now);
-  }
-}
-
 bool partition_core::store_ahead(const raft::log_entry& entry) {
-  KAHUNA_CHECK(entry.index == applied_index_ + 1 && entry.kind == raft::entry_kind::command, entry.index, describe());
-  if (fault_) return true;
-  if (!is_storing_ahead() && is_own(entry)) ahead_.batch = proposals_.first();
-  if (!is_storing_ahead()) {
-    auto decoded = decode_(entry.payload.view());
-    if (!decoded) {
-      fail(decoded.error());
-      return true;
-    }
-    ahead_.batch = std::make_shared<const write_batch>(std::move(*decoded));
-  }
-  const std::span removals(ahead_.batch->removals);
-  const std::span mutations(ahead_.batch->mutations);
-  const auto from = ahead_.versions_stored, all = removals.size() + mutations.size();
-  if (all <= options_.slice_keys || from == all) return true;
-  KAHUNA_SOMETIMES("partition.entry_stored_in_slices");
-  const auto to = ahead_.versions_stored = std::min(all, from + options_.slice_keys);
-  const auto first = std::min(from, removals.size()), last = std::min(to, removals.size());
-  store_.store_versions(removals.subspan(first, last - first), mutations.subspan(from - first, (to - last) - (from - first)));
-  return false;
+  KAHUNA_CHECK(entry.index == applied_index() + 1 && entry.kind == raft::entry_kind::command, entry.index, describe());
+  if (fault()) return true;
+  if (is_storing_ahead()) return contents_.store_ahead(contents_.batch_ahead());
+  if (is_own(entry)) return contents_.store_ahead(proposals().first());
+  auto decoded = context_.decode(entry.payload.view());
+  if (decoded) return contents_.store_ahead(std::make_shared<const write_batch>(std::move(*decoded)));
+  fail(decoded.error());
+  return true;
 }
 
 void partition_core::apply(const raft::log_entry& entry, instant now) {
-  KAHUNA_CHECK(entry.index == applied_index_ + 1, entry.index, describe());
+  KAHUNA_CHECK(entry.index == applied_index() + 1, entry.index, describe());
   if (entry.kind != raft::entry_kind::command) {
     apply_batch(entry.index, write_batch{});
     return;
   }
   if (!is_own(entry)) {
-    const auto take_batch = [&](const write_batch& batch) {
-      if (auto damage = kept_.why_not_recalled(batch)) return fail(std::move(*damage));
+    const auto recall_and_apply = [&](const write_batch& batch) {
+      if (auto damage = contents_.kept.why_not_recalled(batch)) return fail(std::move(*damage));
       apply_batch(entry.index, batch);
     };
-    // This copy of the pointer keeps the batch, since apply_batch() resets `ahead_`.
-    if (const auto known = ahead_.batch) return take_batch(*known);
-    const auto decoded = decode_(entry.payload.view());
-    return decoded ? take_batch(*decoded) : fail(decoded.error());
+    // This copy of the pointer keeps the batch, since applying it resets the original.
+    if (const auto known = contents_.batch_ahead()) return recall_and_apply(*known);
+    const auto decoded = context_.decode(entry.payload.view());
+    return decoded ? recall_and_apply(*decoded) : fail(decoded.error());
   }
 
-  if (auto damage = kept_.why_not_recalled(*proposals_.first())) return fail(std::move(*damage));
-  const auto batch = proposals_.take_first();
-  const auto number = proposals_.applied();
+  if (auto damage = contents_.kept.why_not_recalled(*proposals().first())) return fail(std::move(*damage));
+  const auto batch = context_.proposals.take_first();
+  const auto number = proposals().applied();
   apply_batch(entry.index, *batch);
-  persistent_.on_proposal_applied(*batch, number);
-  kept_.on_proposal_applied(*batch);
-  participant_.take_applied(number);
-  session_manager_.take_applied(number);
-  etcd_->take_applied(number);
-  for (auto& reply : answers_.take_answers_of_entry(number)) {
-    if (!reply.is_to_be_confirmed) {
-      release(reply);
-      continue;
-    }
-    memory_.let_go(reply.bytes);
-    reply_when_read_is_safe(std::move(reply), now);
-  }
+  contents_.persistent.on_proposal_applied(*batch, number);
+  contents_.kept.on_proposal_applied(*batch);
+  services_.on_proposal_applied(number);
+  answers_.on_proposal_applied(number, now);
 }
 
 void partition_core::apply_batch(log_index index, const write_batch& batch) {
-  const auto stamp = std::max(store_.applied_stamp(), batch.stamp);
-  const bool are_results_new = kept_.apply(batch, stamp);
-  KAHUNA_CHECK(are_results_new || !is_serving(), index, describe());
-  const auto collected_below_ms = std::max(store_.collected_below_ms(), batch.collected_below_ms);
-  transactions_.apply(batch.transactions);
-  if (batch.sessions) sessions_.apply(*batch.sessions);
-  const auto versions_stored = std::exchange(ahead_, {}).versions_stored;
-  const bool is_stored = versions_stored != 0 && versions_stored == batch.removals.size() + batch.mutations.size();
-  store_.apply({index, stamp, &batch.mutations, &batch.removals, collected_below_ms,
-                batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored,
-                batch.scopes.empty() ? nullptr : &batch.scopes});
-  kept_.on_entry_stored();
-  // So many versions would only push others out of the cache.
-  persistent_.on_applied(batch, !is_stored);
-  cold_.requests.on_applied(batch);
-  counted_.versions_collected += batch.removals.size();
-  if (!batch.mutations.empty() || !batch.removals.empty()) census_.note_changed();
-  applied_index_ = index;
-  clock_.observe(stamp);
-  kept_.on_serving(clock_.last());
-  ready_.applied = index;
-  feed_.on_applied(batch);
-  modes_.on_applied(batch);
+  contents_.apply(index, batch, is_serving());
+  cold_.on_applied(batch);
+  background_.on_applied(batch);
+  services_.feed.on_applied(batch);
+  context_.ready.applied = index;
 }
 
 void partition_core::checkpoint() {
-  kept_.checkpoint();
-  store_.write_out();
-}
-
-void partition_core::fail(error damage) {
-  fault_ = std::move(damage);
-  modes_.stop_verifying();
-  drop_overlay();
-}
-
-// --- in the background --------------------------------------------------------------------------------------------
-
-void partition_core::take_sweep(const kv::sweep& due, instant now) {
-  const auto in_force = routing::with_internal_rules(due.history, store_.level());
-  history_.limit(in_force);
-  held_.take_rules(in_force.rules);
-  etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
-  if (!fault_ && !is_storing_ahead()) store_.erase_old_changes();
-  sweep(due.stamp, now);
-  read_in_background(background_work::census, [&](const read_attempt& attempt) {
-    return census_.step(due.history.rules, unix_ms(due.stamp), room_.is_short_here, &attempt);
-  });
-}
-
-bool partition_core::take_history_news() {
-  const bool has_counted = census_.take_news();
-  return history_.take_news() || has_counted;
-}
-
-void partition_core::sweep(timestamp stamp, instant now) {
-  read_in_background(background_work::expiries, [&](const read_attempt&) { return store_.list_older_expiries(); });
-  read_in_background(background_work::index, [&](const read_attempt&) { return store_.tend_index(); });
-  if (modes_.wants_step()) ready_.fetches.push_back(modes_.order_step(cold_.requests.draw_number()));
-  long_.is_sweep_missed = has_begun_serving_ && (is_busy() || is_storing_ahead());
-  if (is_serving() || long_.is_sweep_missed) clock_.observe(stamp);
-  if (!is_serving()) return;
-  // Watches are refused until the move is cancelled, and then return with their old positions.
-  if (modes_.current().mode == partition_mode::closed) held_.hold_all();
-  // While proposals wait, their application shows that the partition serves: the disk may hang.
-  if (proposals_.is_empty()) kept_.on_serving(clock_.last());
-  participant_.sweep(unix_ms(clock_.last()), now);
-  stamp_ = clock_.last();
-  expired_ms_ = 0;
-  session_manager_.sweep(unix_ms(clock_.last()), now);
-  feed_.sweep(unix_ms(clock_.last()), now);
-  etcd_->sweep(unix_ms(clock_.last()), now);
-  if (fault_) return;
-  ephemeral_.store().sweep(unix_ms(clock_.last()), keys_forgotten_per_sweep_max);
-  read_in_background(background_work::history, [&](const read_attempt& attempt) { return sweep_history(attempt); });
-  if (fault_) return;
-  // Expired keys leave the index only after an entry with a later stamp, which an idle partition would never have.
-  const auto expiry = store_.next_indexed_expiry();
-  if (expiry > store_.applied_stamp() && unix_ms(expiry) + idle_expiry_delay_ms <= unix_ms(clock_.last()))
-    proposals_.reach(expiry, clock_.last());
-  wake(now);
-}
-
-std::optional<error> partition_core::sweep_history(const read_attempt& attempt) {
-  const auto now_ms = unix_ms(clock_.last());
-  // The last piece must be applied first, or its versions would be found again. The rows of a proposal that has waited long
-  // would come to lie behind the cursors.
-  const bool is_stuck = proposals_.has_closed() && unix_ms(proposals_.first()->stamp) + history_sweep::grace_ms / 2 < now_ms;
-  if (sweep_under_way_ <= proposals_.applied() && !is_stuck) {
-    const auto is_in_use = [&](std::string_view key) {
-      return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
-    };
-    feed_.hold_positions();
-    const auto held_from_ms = [&](std::uint64_t lost_below_ms, std::string_view rule) {
-      return held_.held_from_ms(is_disk_tight(), lost_below_ms, rule);
-    };
-    auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage(), &attempt});
-    attempt.end();
-    if (!found) return found.error();
-    if (!*found) return std::nullopt;
-    // Gets an entry of its own: the bounds of a step fit one entry, but not with anything else in it.
-    close_batch();
-    auto& batch = open_batch();
-    (*found)->stamp = batch.stamp;
-    batch = std::move(**found);
-    held_.note_removing(batch);
-    close_batch();
-    sweep_under_way_ = proposals_.last();
-  }
-  long_.is_sweep_missed |= history_.is_in_a_hurry();
-  return std::nullopt;
-}
-
-void partition_core::forget(const gone_requesters& gone) {
-  for (const auto origin : gone.origins) {
-    feed_.forget(origin);
-    session_manager_.forget(origin);
-    etcd_->forget(origin);
-  }
-  if (waiting_for_no_op_.empty() && cold_.requests.size() == 0) return;
-  const std::unordered_set<std::uint64_t> all(gone.origins.begin(), gone.origins.end());
-  const auto let_go_if_gone = [&](const partition_request& request) {
-    // A write is done even if its client is gone.
-    if (!all.contains(request.origin) || wait_ms_of(request.op) == 0) return false;
-    memory_.let_go(bytes_while_waiting(request));
-    return true;
-  };
-  std::erase_if(waiting_for_no_op_, let_go_if_gone);
-  cold_.requests.drop_if(let_go_if_gone);
+  contents_.kept.checkpoint();
+  context_.store.write_out();
 }
 
 // --- looking inside -----------------------------------------------------------------------------------------------
 
+bool partition_core::holds_transactions() const {
+  const auto& replicated = contents_.transactions;
+  return !services_.transactions.is_idle() || !replicated.prepared().empty() ||
+         replicated.records().size() > services_.transactions.finished_records();
+}
+
 void partition_core::check_invariants() const {
-  KAHUNA_CHECK(fault_ || applied_index_ == store_.applied_index(), describe());
-  ephemeral_.store().check_invariants();
-  KAHUNA_CHECK(is_leader() || (ephemeral_.store().keys() == 0 && ephemeral_window_.clients() == 0), describe());
-  KAHUNA_CHECK(is_leader() || (persistent_.keys_under_way() == 0 && proposals_.is_empty() && !kept_.has_proposed()), describe());
-  persistent_.check_invariants(proposals_.applied() + 1, proposals_.last());
-  participant_.check_invariants(proposals_.applied());
-  sessions_.check_invariants();
-  session_manager_.check_invariants();
-  feed_.check_invariants();
-  KAHUNA_CHECK(has_begun_serving_ || participant_.is_idle(), describe());
-  KAHUNA_CHECK(waiting_for_no_op_.size() + answers_.size() + cold_.requests.size() == memory_.requests(), describe());
+  KAHUNA_CHECK(fault() || applied_index() == context_.store.applied_index(), describe());
+  ephemeral_.check_invariants();
+  const bool has_overlay = contents_.persistent.keys_under_way() != 0 || !proposals().is_empty() || contents_.kept.has_proposed();
+  KAHUNA_CHECK(serving_.is_leader() || (!has_overlay && answers_.waiting() == 0), describe());
+  contents_.persistent.check_invariants(proposals().applied() + 1, proposals().last());
+  contents_.sessions.check_invariants();
+  services_.check_invariants();
+  KAHUNA_CHECK(serving_.waiting() + answers_.waiting() + cold_.waiting() == context_.memory.requests(), describe());
 }
 
 partition_core::figures partition_core::look() const {
   figures f;
-  f.cache_hits = persistent_.cache_hits();
-  f.cache_misses = persistent_.cache_misses();
-  f.follower_reads = counted_.follower_reads;
-  f.versions_collected = counted_.versions_collected;
-  f.ephemeral_evictions = ephemeral_.store().evictions();
-  f.ephemeral_keys = ephemeral_.store().keys();
-  f.ephemeral_bytes = ephemeral_.store().bytes();
-  f.cache_bytes = persistent_.cache_bytes();
+  f.cache_hits = contents_.persistent.cache_hits();
+  f.cache_misses = contents_.persistent.cache_misses();
+  f.follower_reads = followers_.answered();
+  f.versions_collected = background_.versions_collected();
+  f.ephemeral_evictions = ephemeral_space_.store().evictions();
+  f.ephemeral_keys = ephemeral_space_.store().keys();
+  f.ephemeral_bytes = ephemeral_space_.store().bytes();
+  f.cache_bytes = contents_.persistent.cache_bytes();
   f.pending_requests = pending_requests();
-  f.window_clients = window().clients();
-  f.promises = transactions_.prepared().size();
-  for (const auto& [id, promise] : transactions_.prepared())
-    if (has_begun_serving_ && unix_ms(promise.prepared) + f.promise_age_ms < unix_ms(clock_.last())) {
-      f.promise_age_ms = unix_ms(clock_.last()) - unix_ms(promise.prepared);
+  f.window_clients = contents_.kept.window().clients();
+  f.promises = contents_.transactions.prepared().size();
+  for (const auto& [id, promise] : contents_.transactions.prepared())
+    if (services_.has_begun() && unix_ms(promise.prepared) + f.promise_age_ms < context_.time.last_ms()) {
+      f.promise_age_ms = context_.time.last_ms() - unix_ms(promise.prepared);
       f.promise_anchor = promise.anchor;
     }
-  f.lock_waiters = participant_.lock_waiters();
-  f.lock_holders = participant_.holders();
-  f.is_building_index = store_.is_building_index();
-  f.takes_data = room_.takes_data;
-  f.waiting_watches = feed_.waiting() + etcd_->waiting();
-  f.changes_told = feed_.told();
-  f.sessions = sessions_.alive();
-  f.sessions_lost = session_manager_.ended_by_silence();
-  f.waiting_claims = session_manager_.waiting_claims();
-  f.collected_below_ms = std::max(store_.collected_below_ms(), store_.scopes().empty() ? 0 : store_.scopes().front().collected_below_ms);
-  f.etcd_revision = has_begun_serving_ ? etcd_->revision() : 0;
-  f.etcd_leases = etcd_->leases();
-  modes_.report(f, has_begun_serving_, clock_.last());
-  f.digest.is_damaged = fault_.has_value();
+  f.lock_waiters = services_.transactions.lock_waiters();
+  f.lock_holders = services_.transactions.holders();
+  f.is_building_index = context_.store.is_building_index();
+  f.takes_data = context_.room.takes_data;
+  f.waiting_watches = services_.feed.waiting() + services_.etcd_keys->waiting();
+  f.changes_told = services_.feed.told();
+  f.sessions = contents_.sessions.alive();
+  f.sessions_lost = services_.sessions.ended_by_silence();
+  f.waiting_claims = services_.sessions.waiting_claims();
+  const auto& store = context_.store;
+  f.collected_below_ms = std::max(store.collected_below_ms(), store.scopes().empty() ? 0 : store.scopes().front().collected_below_ms);
+  f.etcd_revision = services_.has_begun() ? services_.etcd_keys->revision() : 0;
+  f.etcd_leases = services_.etcd_keys->leases();
+  contents_.modes.report(f, services_.has_begun(), context_.time.last());
+  f.digest.is_damaged = fault().has_value();
   return f;
 }
 
 std::string partition_core::describe() const {
+  const auto& ephemeral = ephemeral_space_.store();
   std::ostringstream out;
-  out << "partition " << id_ << (is_leader() ? " leader" : " follower") << " term " << role_.term << " applied "
-      << applied_index_ << " no_op " << role_.no_op_index << " proposals " << proposals_.last() - proposals_.applied() << " overlay "
-      << persistent_.keys_under_way() << " pending " << pending_requests() << " (" << pending_bytes() << " B) reads "
-      << answers_.reads() << " cache " << persistent_.cache_bytes() << " B clients " << window().clients() << " ephemeral "
-      << ephemeral_.store().keys() << " keys " << ephemeral_.store().bytes() << " B prepared " << transactions_.prepared().size() << " decided "
-      << transactions_.records().size() << ' ' << participant_.describe();
-  if (fault_) out << " fault: " << fault_->message;
+  out << "partition " << context_.id << (serving_.is_leader() ? " leader" : " follower") << " term " << serving_.term() << " applied "
+      << applied_index() << " no_op " << serving_.no_op_index() << " proposals " << proposals().last() - proposals().applied() << " overlay "
+      << contents_.persistent.keys_under_way() << " pending " << pending_requests() << " (" << pending_bytes() << " B) reads "
+      << (context_.log != nullptr ? context_.log->reads() : 0) << " cache " << contents_.persistent.cache_bytes() << " B clients "
+      << contents_.kept.window().clients() << " ephemeral " << ephemeral.keys() << " keys " << ephemeral.bytes() << " B prepared "
+      << contents_.transactions.prepared().size() << " decided " << contents_.transactions.records().size() << ' '
+      << services_.transactions.describe();
+  if (fault()) out << " fault: " << fault()->message;
   return out.str();
 }
 

@@ -44,9 +44,10 @@ struct gone_requesters {
   std::vector<std::uint64_t> origins;
 };
 
+// raft::role_change and raft::handover are those of the log, in the partition's own terms and indexes.
 // routing::partition_room: whether the replicas' disks have room for more.
-using partition_input = std::variant<operations, committed_entries, sweep, raft::role_change, raft::lease_grant, raft::handover,
-                                     std::vector<raft::read_answer>, routing::partition_room, gone_requesters, next_slice>;
+using partition_input = std::variant<operations, committed_entries, sweep, raft::role_change, raft::handover,
+                                     routing::partition_room, gone_requesters, next_slice>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 
@@ -54,7 +55,6 @@ struct partition_ready {
   // To be encoded as one entry each, and proposed in this term and order.
   term_id proposal_term;
   std::vector<std::shared_ptr<const write_batch>> proposals;
-  std::vector<raft::read> reads;
   // Missing if nothing was applied.
   std::optional<log_index> applied;
   // May be sent at once.
@@ -66,8 +66,7 @@ struct partition_ready {
   std::vector<fetch_order> fetches;
 
   bool is_empty() const {
-    return proposals.empty() && reads.empty() && !applied && replies.empty() && manager.is_empty() && whole.empty() &&
-           fetches.empty();
+    return proposals.empty() && !applied && replies.empty() && manager.is_empty() && whole.empty() && fetches.empty();
   }
 };
 

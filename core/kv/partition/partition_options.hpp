@@ -21,8 +21,7 @@ class node_cache;
 struct partition_options {
   limits bounds;
   node_id self{};                       // of this replica; etcd's clients are told it
-  std::shared_ptr<node_cache> cache{};  // nullptr: the partition has its own, of this size:
-  std::size_t cache_bytes_max = 8 << 20;
+  std::shared_ptr<node_cache> cache{};  // nullptr: the partition has a small one of its own
   // Requests that wait here for their entry, their read or the no-op, and the bytes in them; beyond it: overloaded. One
   // alone may be larger.
   std::size_t pending_requests_max = 16'384;

@@ -12,8 +12,16 @@
 
 #include "core/base/memory_claim.hpp"
 #include "core/kv/partition/partition_options.hpp"
+#include "core/kv/txn/partition_request.hpp"
 
 namespace kahuna::kv {
+
+// A request or an answer that waits takes this much beside what it carries.
+inline constexpr std::size_t request_overhead_bytes = 256;
+
+inline std::size_t bytes_while_waiting(const partition_request& request) {
+  return payload_bytes(request.op) + request_overhead_bytes;
+}
 
 class request_memory {
  public:

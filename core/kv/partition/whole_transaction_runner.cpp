@@ -119,9 +119,7 @@ bool whole_transaction_runner::run(partition_request request) {
     anchor->step(std::move(again), now_);
     return true;
   }
-  anchor->now_ = now_;
-  anchor->expired_ms_ = 0;
-  anchor->stamp_ = anchor->last_stamp();
+  anchor->time().begin(now_);
   request.commands_max = commands_to_run(*anchor, std::get<transaction_request>(request.op).step);
   if (!try_to_run(*anchor, request)) {
     KAHUNA_SOMETIMES("transaction.whole_takes_locks");
@@ -134,12 +132,12 @@ bool whole_transaction_runner::run(partition_request request) {
 // A pipeline is no transaction, so it ends before a command that would need another log, or would wait for a lock.
 std::size_t whole_transaction_runner::commands_to_run(const partition_core& anchor, const transaction_step& step) const {
   const auto* pipeline = std::get_if<redis_step>(&step);
-  const auto& slices = anchor.options_.slices;
+  const auto& slices = anchor.context().options.slices;
   if (pipeline == nullptr || !pipeline->is_pipeline || !slices) return redis_commands_max;
   return redis::commands_before(*pipeline, [&](const redis_key& named) {
     auto* core = find_(routing::partition_of_key(*slices, named.key));
-    return core == nullptr ||
-           (!core->participant_.is_idle() && named.space == durability::persistent && !core->participant_.is_free({named.key}));
+    return core == nullptr || (!core->transactions().is_idle() && named.space == durability::persistent &&
+                               !core->transactions().is_free({named.key}));
   });
 }
 
@@ -149,7 +147,7 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   if (request.waits >= runner_waits_max || payload_bytes(request.op) > runner_bytes_max ||
       (text != nullptr && text->text.size() > runner_text_bytes_max))
     return false;
-  whole_transaction whole(step, {.bounds = anchor.options_.bounds, .commands_max = request.commands_max},
+  whole_transaction whole(step, {.bounds = anchor.context().options.bounds, .commands_max = request.commands_max},
                           clock_lag_ms(request.issued_at, anchor.last_stamp()));
   working_set keys;
   parts all;
@@ -160,7 +158,7 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
     request.may_promise = whole.may_write() && std::ranges::none_of(keys.keys, is_lock);
     return false;
   }
-  all.emplace(anchor.id_, &anchor);
+  all.emplace(anchor.context().id, &anchor);
   work_ += work_of_key * keys.keys.size();
   for (const auto& [partition, core] : all)
     if (core->is_in_charge() && !core->is_serving()) {
@@ -171,27 +169,27 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
     }
   // The manager knows what each mode and a full disk refuse.
   const auto is_plain = [](const auto& part) {
-    return part.second->is_serving() && part.second->modes_.current().mode == partition_mode::open &&
-           part.second->room_.takes_data;
+    return part.second->is_serving() && part.second->contents().modes.current().mode == partition_mode::open &&
+           part.second->context().room.takes_data;
   };
   if (!std::ranges::all_of(all, is_plain)) return false;
-  if (partition_core::may_miss(request)) {
+  if (cold_reader::may_miss(request)) {
     auto lacked = load(anchor, whole, keys, all);
     if (lacked.room.is_full()) return false;
     if (!lacked.is_empty()) {
       KAHUNA_SOMETIMES("cold.transaction_waits");
-      anchor.await_fetches(std::move(request), std::move(lacked));
+      anchor.cold_reads().await_fetches(std::move(request), std::move(lacked));
       return true;
     }
   }
   if (whole.may_write()) {
-    if (anchor.kept_.why_not_recalled(request.client)) return false;
-    if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
+    if (anchor.contents().kept.why_not_recalled(request.client)) return false;
+    if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.writer().pass_persistent_write(request)) return true;
   }
   // It was admitted before the earlier transactions of this turn had run, and only by its anchor.
   for (const auto& [partition, core] : all)
-    if (core->memory_.is_overfull(core->held_elsewhere())) {
-      anchor.reply_now(request.origin, core->overloaded_here());
+    if (core->context().memory.is_overfull(core->answers().held_elsewhere())) {
+      anchor.writer().reply_now(request.origin, core->answers().overloaded());
       return true;
     }
   if (!pass_others(request, keys, all)) return true;
@@ -214,26 +212,27 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
     ++ended_.aborted;
   else
     ended_.add(commit_kind::without_locks);
-  for (const auto& [partition, core] : all) core->next_stamp(stamp - 1);
+  for (const auto& [partition, core] : all) core->time().next_stamp(stamp - 1);
   if (!whole.may_write() && (found == reading::applied || KAHUNA_PLANTED("transaction.one_request_answers_early"))) {
-    anchor.answer_when_certain(0, request.origin, with_commit_stamp(std::move(answer), stamp), now_);
+    anchor.writer().answer_when_certain(0, request.origin, with_commit_stamp(std::move(answer), stamp), now_);
     return true;
   }
   write(keys, all, stamp);
-  const auto entry = anchor.open_entry(0);
+  const auto entry = anchor.writer().open_entry(0);
   if (whole.may_write() && (!KAHUNA_PLANTED("transaction.whole_applied_twice") || request.attempt == 1)) {
-    request.receipt = receipt_of(anchor.options_.receipts, answer);
+    request.receipt = receipt_of(anchor.context().options.receipts, answer);
     written_bytes_ += request.receipt.size();
-    anchor.remember(request, {request.sequence, true, no_revision, stamp});
+    anchor.writer().remember(request, {request.sequence, true, no_revision, stamp});
   }
-  anchor.answer_when_applied(entry.number, request.origin, with_commit_stamp(std::move(answer), stamp), whole.may_write());
+  anchor.writer().answer_when_applied(entry.number, request.origin, with_commit_stamp(std::move(answer), stamp),
+                                      whole.may_write());
   return true;
 }
 
 // Ephemeral writes are done only when their entry is applied, and need locks until then.
 bool whole_transaction_runner::find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys,
                                           parts& all) const {
-  const auto& slices = anchor.options_.slices;
+  const auto& slices = anchor.context().options.slices;
   if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > runner_keys_max) return false;
   for (const auto& [name, wanted] : whole.wanted()) {
     const auto partition = routing::partition_of_key(*slices, name.second);
@@ -250,7 +249,10 @@ lacked_reads whole_transaction_runner::load(const partition_core& anchor, const 
   lacked_reads lacked{.room = {runner_bytes_max, keys.keys.size()}};
   for (const auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
-    core.load(name.second, value_bytes_for(whole, name), lacked, &core == &anchor);
+    if (&core == &anchor)
+      core.cold_reads().load(name.second, value_bytes_for(whole, name), lacked);
+    else
+      core.cold_reads().load_for_other(name.second, value_bytes_for(whole, name), lacked);
   }
   return lacked;
 }
@@ -262,8 +264,8 @@ bool whole_transaction_runner::pass_others(partition_request& request, const wor
   return std::ranges::all_of(keys.keys, [&](const auto& named) {
     const auto& [name, entry] = named;
     auto& core = *all.at(entry.partition);
-    core.stamp_ = core.last_stamp();
-    if (core.participant_.pass_key(request, name.second, entry.lock == lock_demand::exclusive, now_)) return true;
+    core.time().stamp = core.last_stamp();
+    if (core.transactions().pass_key(request, name.second, entry.lock == lock_demand::exclusive, now_)) return true;
     KAHUNA_SOMETIMES("transaction.whole_waits");
     return false;
   });
@@ -277,7 +279,7 @@ whole_transaction_runner::reading whole_transaction_runner::read(const whole_tra
   std::size_t bytes = 0;
   for (auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
-    auto current = core.persistent_.written(name.second, value_bytes_for(whole, name));
+    auto current = core.contents().persistent.written(name.second, value_bytes_for(whole, name));
     if (!current) return reading::unfit;
     entry.base = std::move(current->newest);
     entry.was_live = entry.base && entry.base->is_live(now_ms);
@@ -285,7 +287,7 @@ whole_transaction_runner::reading whole_transaction_runner::read(const whole_tra
     if (bytes > runner_bytes_max) return reading::unfit;
     // The holders of a lock have expiries of their own.
     if (current->rests_on != 0 || is_lock_key(name.second) ||
-        passed_expiry_ms(entry.base, now_ms) > unix_ms(core.store_.applied_stamp()))
+        passed_expiry_ms(entry.base, now_ms) > unix_ms(core.context().store.applied_stamp()))
       found = reading::needs_entry;
   }
   return found;
@@ -295,11 +297,11 @@ whole_transaction_runner::reading whole_transaction_runner::read(const whole_tra
 void whole_transaction_runner::write(const working_set& keys, const parts& all, timestamp stamp) {
   constexpr std::size_t part_bytes = 64;
   for (const auto& [partition, core] : all) {
-    core->now_ = now_;
-    core->open_entry(part_bytes);
+    core->time().now = now_;
+    core->writer().open_entry(part_bytes);
     written_.insert(partition);
     for (const auto& intended : keys.written_at(partition))
-      core->write(intended.key, stamped(intended, stamp), intended.keeps_session);
+      core->writer().write(intended.key, stamped(intended, stamp), intended.keeps_session);
   }
   written_bytes_ += keys.written_bytes + part_bytes * (all.size() + keys.keys.size());
 }

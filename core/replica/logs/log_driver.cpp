@@ -19,16 +19,6 @@ namespace {
 constexpr log_index never{std::numeric_limits<std::uint64_t>::max()};
 // Limits an entry with parts of several partitions, unless one part or one transaction alone is larger.
 constexpr std::size_t joint_bytes_max = 1 << 20;
-// Reads of other partitions in the shared log have the partition's number above this bit. Below it they have the last bits of
-// the epoch, since each epoch's core counts its reads anew.
-constexpr int read_shift = 48;
-constexpr int read_epoch_bits = 8;
-constexpr std::uint64_t own_read_bits = (std::uint64_t{1} << (read_shift - read_epoch_bits)) - 1;
-
-std::uint64_t mark_of_reads(partition_id partition, log_index applied) {
-  return ((std::uint64_t{partition.value} << read_epoch_bits) | (epoch_of(applied) % (1 << read_epoch_bits)))
-         << (read_shift - read_epoch_bits);
-}
 
 // The key in the host that has the epoch in which a partition has left the shared log.
 std::string left_key(partition_id partition) { return "__kahuna:left:" + std::to_string(partition.value); }
@@ -128,7 +118,7 @@ std::optional<moving_partition> log_driver::release(partition_id partition) {
   auto& c = found.mapped();
   elsewhere_[partition] = epoch_of(c.core->applied_index());
   refuse_reads(c.reads.take_all());
-  c.core->stop_verifying();
+  c.core->leave_log();
   return moving_partition{std::move(c.settings), std::move(c.core), std::nullopt, std::move(c.kept)};
 }
 
@@ -137,7 +127,7 @@ std::optional<log_place> log_driver::place_of(carried& c) {
   const auto place = find_log(c.settings.partition, c.core->applied_index(), own() == nullptr ? nullptr : own()->settings.store,
                               settings_.log);
   if (place) return *place;
-  c.core->take_out_of_service(place.error());
+  c.core->fail(place.error());
   return std::nullopt;
 }
 
@@ -194,6 +184,7 @@ raft::role_change log_driver::role_of(partition_id partition) const {
   return found == carried_.end() ? raft::role_change{} : told_role(found->second);
 }
 
+// A core whose `no_op_index` is above 1 assumes an earlier leadership, and keeps all history for the readers of that.
 raft::role_change log_driver::told_role(const carried& c) const {
   if (!belongs_here(c)) return {raft::role_kind::follower, role_.term, no_node, {}};
   if (c.settings.partition == settings_.log) return role_;
@@ -209,68 +200,45 @@ void log_driver::tell_role(carried& c, instant now) {
   c.return_wait = {};
   refuse_reads(c.reads.take_all());
   const auto role = told_role(c);
+  c.core->enter_log(leadership_);
   c.core->step(role, now);
   pass_on_handover_keys(c, role);
-  tell_lease(c, now);
   if (is_handing_over_) pause(c, true, now);
   // It may serve at once.
   if (c.core->is_serving()) c.core->step(kv::committed_entries{}, now);
   if (belongs_here(c)) pending_.leaders.push_back({c.settings.partition, role.term, role.leader});
 }
 
-void log_driver::tell_lease(carried& c, instant now) {
-  if (!lease_ || !belongs_here(c)) return;
-  c.core->step(raft::lease_grant{told_role(c).term, lease_->until}, now);
-}
-
 std::optional<driver_outputs> log_driver::take(raft_events events, instant now) {
   std::optional<driver_outputs> outputs;
   if (events.role) take_role(*events.role, now);
   if (events.handover) outputs = hand_over(*events.handover, now);
-  if (events.lease && !is_handing_over_) {
-    lease_ = events.lease;
-    for (auto& [partition, c] : carried_) tell_lease(c, now);
-  }
+  if (events.lease && !is_handing_over_) leadership_.on_lease(*events.lease);
   if (!events.committed.empty()) {
     committed_.insert(committed_.end(), std::make_move_iterator(events.committed.begin()),
                       std::make_move_iterator(events.committed.end()));
     apply_committed(now);
   }
-  on_answers(events.reads, now);
+  for (const auto& answer : events.reads) release_answers(answer.read_id, answer.is_safe);
   if (auto* c = own(); events.stays && c != nullptr && std::exchange(c->is_leaving, false) && !is_handing_over_)
     pause(*c, false, now);
   return outputs;
 }
 
-void log_driver::take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now) {
+void log_driver::take_confirmed(const raft::leadership_rounds::reads_of& reads) {
   if (!leads_in(reads.led.term)) return;
-  std::vector<raft::read_answer> answers;
-  answers.reserve(reads.reads.size());
-  for (const auto& read : reads.reads) answers.push_back({read.read_id, true, {}});
-  on_answers(answers, now);
+  for (const auto& read : reads.reads) release_answers(read.read_id, true);
 }
 
-void log_driver::on_answers(const std::vector<raft::read_answer>& answers, instant now) {
-  std::map<partition_id, std::vector<raft::read_answer>> by_partition;
-  for (auto answer : answers) {
-    const auto guest = static_cast<std::uint32_t>(answer.read_id >> read_shift);
-    const auto partition = guest != 0 ? partition_id{guest} : settings_.log;
-    if (partition != settings_.log) {
-      const auto* core = find(partition);
-      // The answer to a read of an earlier epoch does not confirm one of this epoch.
-      if (core == nullptr || mark_of_reads(partition, core->applied_index()) != (answer.read_id & ~own_read_bits)) continue;
-      answer.read_id &= own_read_bits;
-    }
-    by_partition[partition].push_back(answer);
-  }
-  for (auto& [partition, own_answers] : by_partition)
-    if (auto* core = find(partition)) core->step(std::move(own_answers), now);
+// A partition that has left has taken its answers with it.
+void log_driver::release_answers(std::uint64_t read_id, bool is_safe) {
+  for (auto& answer : leadership_.take_answers_of_read(read_id))
+    carried_.at(answer.partition).core->on_confirmation(answer, is_safe, pending_.replies);
 }
 
 void log_driver::take_role(const raft::role_change& role, instant now) {
   if (role.role == raft::role_kind::leader && leads_in(role.term)) return;
   outgoing_.close_all();
-  lease_.reset();
   serves_others_ = false;
   is_handing_over_ = false;
   copy_.end();
@@ -279,7 +247,7 @@ void log_driver::take_role(const raft::role_change& role, instant now) {
   leaves_later_.reset();
   leave_wait_ = {};
   handover_wait_ = {};
-  role_ = role;
+  leadership_.on_role(role);
   for (auto& [partition, c] : carried_) tell_role(c, now);
 }
 
@@ -392,7 +360,7 @@ bool log_driver::apply_joint(const raft::log_entry& entry, instant now) {
   auto& host = *own();
   const auto parts = parts_of(entry.payload.view());
   if (!parts) {
-    host.core->take_out_of_service(parts.error());
+    host.core->fail(parts.error());
     return false;
   }
   const auto is_awaited = [&](const entry_part& part) {
@@ -458,7 +426,7 @@ void log_driver::leave(partition_id partition, const raft::configuration& member
   const auto epoch = epoch_of(c.core->applied_index()) + 1;
   handover_keys kept;
   if (next_term != term_id{}) {
-    kept.keys = c.core->hand_on_ephemeral_keys();
+    kept.keys = c.core->ephemeral_keys().hand_on();
     kept.from = term;
     kept.until = now + handover_keys::timeout;
     if (returns)
@@ -521,12 +489,10 @@ void log_driver::gather(const std::set<partition_id>& as_one) {
     }
   }
   together.move_to(settings_.log, pending_.raft.proposals);
+  if (leadership_.wants_read()) pending_.raft.reads.push_back(leadership_.take_read());
 }
 
 void log_driver::collect(partition_id partition, kv::partition_ready& ready) {
-  const auto* core = partition == settings_.log || ready.reads.empty() ? nullptr : find(partition);
-  const auto mark = core == nullptr ? 0 : mark_of_reads(partition, core->applied_index());
-  for (const auto& read : ready.reads) pending_.raft.reads.push_back({read.read_id | mark});
   pending_.replies.insert(pending_.replies.end(), std::make_move_iterator(ready.replies.begin()),
                           std::make_move_iterator(ready.replies.end()));
   if (!ready.manager.is_empty()) pending_.managers.emplace_back(partition, std::move(ready.manager));
@@ -611,7 +577,7 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
     c.is_leaving = false;
     pause(c, false, now);
   }
-  return std::exchange(pending_, {});
+  return take_ready();
 }
 
 std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const {
@@ -680,12 +646,15 @@ std::optional<error> log_driver::fault() const {
 void log_driver::check_invariants() const {
   const bool leads = role_.role == raft::role_kind::leader;
   KAHUNA_CHECK(!serves_others_ || leads, settings_.log);
+  std::size_t unconfirmed = 0;
   for (const auto& [partition, c] : carried_) {
     c.core->check_invariants();
+    unconfirmed += leadership_.count_answers_of(partition);
     const bool is_own = partition == settings_.log;
     KAHUNA_CHECK(partition >= settings_.log && !elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
     if (c.core->is_serving()) KAHUNA_CHECK(leads && belongs_here(c) && (is_own || serves_others_), settings_.log, partition);
   }
+  KAHUNA_CHECK(unconfirmed == leadership_.size(), settings_.log, unconfirmed);
   // A committed entry waits only for its turn, or for a partition that is not here.
   if (!committed_.empty() && !is_stopped_by_damage_ && !is_applying_)
     KAHUNA_CHECK(!awaited().empty() || !carried_.contains(settings_.log), settings_.log, committed_.front().index);

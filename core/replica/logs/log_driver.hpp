@@ -2,12 +2,14 @@
 //
 // A log carries its own partition, or none. A shared log also carries others, its guests (epoch.hpp). Owned by the partition
 // actor (or the simulation's replica), which hands it the requests. Has no thread, and uses the disk only through the stores.
+// It owns the log's leadership, to which the cores refer (core/kv/partition/log_leadership.hpp).
 //
 // Invariants:
 //   1. an entry of the shared log is applied only when all partitions that have a part in it are here, or are past it.
 //   2. the own partition's checkpoint, from which the log is replayed, is written after those of all others.
 //   3. a partition is led here only if its epoch belongs to this log, and of the shared log only once the leader's no-op is
 //   applied.
+//   4. each answer that waits for a confirmation belongs to a core that is here.
 //
 // To install a snapshot, its pieces are stored beside the state; the last one makes the store switch to them; a new core is
 // made; the data is flushed; Raft is told, and moves the log's start. After a crash
@@ -34,6 +36,7 @@
 #include "core/base/store_pressure.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/partition/admission_queue.hpp"
+#include "core/kv/partition/log_leadership.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "core/kv/partition/whole_transaction_runner.hpp"
 #include "core/raft/leadership_rounds.hpp"
@@ -153,7 +156,7 @@ class log_driver {
   std::optional<driver_outputs> take(raft_events events, instant now);
   driver_outputs take(snapshot_work work, instant now);
   // Confirms reads that were evaluated before the node was found to lead.
-  void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
+  void take_confirmed(const raft::leadership_rounds::reads_of& reads);
   void on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now);
   // Admits again the requests that have waited for this order, or hands Raft the piece of a snapshot that it has read.
   void on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now);
@@ -193,7 +196,7 @@ class log_driver {
   driver_outputs go_on_storing(instant now);
 
   const raft::role_change& role() const { return role_; }  // of the log, as last received
-  bool leads_in(term_id term) const { return role_.role == raft::role_kind::leader && role_.term == term; }
+  bool leads_in(term_id term) const { return leadership_.leads_in(term); }
   // Whether a snapshot has replaced the state, but is not flushed yet.
   bool is_installing() const;
   std::optional<error> fault() const;
@@ -225,10 +228,9 @@ class log_driver {
   std::optional<log_place> place_of(carried& c);
   raft::role_change told_role(const carried& c) const;
   void tell_role(carried& c, instant now);
-  void tell_lease(carried& c, instant now);
   void take_role(const raft::role_change& role, instant now);
   void serve_others(instant now);
-  void on_answers(const std::vector<raft::read_answer>& answers, instant now);
+  void release_answers(std::uint64_t read_id, bool is_safe);
 
   // --- log_driver_handovers.cpp
   void pause(carried& c, bool is_paused, instant now);
@@ -284,10 +286,10 @@ class log_driver {
   std::optional<raft::raft_input> flushable();
 
   const driver_settings settings_;
+  kv::log_leadership leadership_;  // the cores of `carried_` refer to it
   std::map<partition_id, carried> carried_;
   std::map<partition_id, std::uint64_t> elsewhere_;  // the epochs of those that are not here
-  raft::role_change role_;
-  std::optional<raft::lease_grant> lease_;
+  const raft::role_change& role_ = leadership_.role();
   bool is_handing_over_ = false;
   handover_copy copy_;
   std::optional<log_index> copied_up_to_;  // partitions may keep the keys of another node's copy, which has come so far

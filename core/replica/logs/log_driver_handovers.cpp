@@ -45,7 +45,7 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
                            (has_time && handover_wait_.is_to_wait(holds_transactions(), timeout, now, change.is_urgent));
   if (!is_declined) {
     is_handing_over_ = true;
-    lease_.reset();
+    leadership_.on_handover();
     pause_all(true, now);
   }
   if (is_copied && !is_declined) {
@@ -82,7 +82,7 @@ void log_driver::go_on_handing_over(instant now) {
     if (!is_handing_over_) pause_all(false, now);
   }
   if (!copy_.is(handover_copy::phase::wanted) || fault()) return;
-  if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->has_proposals(); })) return;
+  if (std::ranges::any_of(carried_, [](const auto& c) { return !c.second.core->proposals().is_empty(); })) return;
   const auto change = copy_.wanted_for();
   const auto batches = copy_keys();
   const bool is_declined = !batches && change.kind == raft::handover_kind::optional;
@@ -107,7 +107,7 @@ std::optional<std::vector<std::string>> log_driver::copy_keys() const {
   std::size_t bytes = 0;
   for (const auto& [partition, c] : carried_) {
     if (c.core->look().ephemeral_keys == 0) continue;
-    const auto copy = c.core->copy_ephemeral_keys(copied_bytes_max - std::min(bytes, copied_bytes_max));
+    const auto copy = c.core->ephemeral_keys().copy(copied_bytes_max - std::min(bytes, copied_bytes_max));
     if (!copy) return std::nullopt;
     for (const auto& batch : *copy) {
       auto encoded = settings_.encode(batch);
@@ -183,13 +183,13 @@ void log_driver::pass_on_handover_keys(carried& c, const raft::role_change& role
       KAHUNA_SOMETIMES("logs.ephemeral_keys_handed_over");
       std::vector<std::string_view> batches;
       for (const auto& batch : kept.copied) batches.push_back(batch.view());
-      kept.keys = c.core->read_copied_keys(kept.from, batches);
+      kept.keys = c.core->ephemeral_keys().read_copy(kept.from, batches);
     } else if (is_shared()) {
       KAHUNA_SOMETIMES("logs.ephemeral_keys_join");
     } else {
       KAHUNA_SOMETIMES("logs.ephemeral_keys_return");
     }
-    if (kept.keys != nullptr) c.core->take_over(std::move(kept.keys));
+    if (kept.keys != nullptr) c.core->ephemeral_keys().go_on_with(std::move(kept.keys));
   } else if (c.kept.is_missed(role) && !is_any_good) {
     if (c.kept.keys != nullptr) KAHUNA_SOMETIMES("logs.ephemeral_keys_end_on_the_way");
     c.kept = {};

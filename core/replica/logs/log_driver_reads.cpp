@@ -20,7 +20,8 @@ bool log_driver::take_for_follower(partition_id partition, kv::partition_request
   const auto state = settings_.raft_state();
   const auto confirms = [&](node_id node) { return node == settings_.self || node == question->follower ? 1 : 0; };
   const bool is_confirmed = state.term == role_.term && !state.members.voters.empty() && state.members.agreed(confirms) == 1;
-  find(partition)->name_read_index(request.origin, {own()->core->applied_index(), role_.term}, is_confirmed, stamp, now);
+  find(partition)->follower_reads().name_read_index(request.origin, {own()->core->applied_index(), role_.term}, is_confirmed,
+                                                    stamp, now);
   return true;
 }
 

@@ -60,8 +60,7 @@ void log_driver::take_piece(outgoing_snapshots::fetched_piece fetched) {
   if (fetched.piece) return pending_.inputs.push_back(std::move(*fetched.piece));
   // Another replica may have an undamaged copy. If the source has left this log, the host must fail, or the transfer would
   // stall.
-  if (auto* core = find(carried_.contains(fetched.source) ? fetched.source : settings_.log))
-    core->take_out_of_service(fetched.piece.error());
+  if (auto* core = find(carried_.contains(fetched.source) ? fetched.source : settings_.log)) core->fail(fetched.piece.error());
 }
 
 // --- receiving ----------------------------------------------------------------------------------------------------
@@ -77,7 +76,7 @@ void log_driver::store_pieces(driver_outputs& outputs, instant now) {
     if (const auto bytes = incoming_.next()->data.view(); is_of_guest(bytes)) {
       if (!store_of_guest(bytes, outputs, now)) return;
     } else if (const auto damage = own()->settings.store->stage(incoming_.begin_own(), bytes)) {
-      own()->core->take_out_of_service(*damage);
+      own()->core->fail(*damage);
       incoming_.drop_next();
       continue;
     }
@@ -99,7 +98,7 @@ bool log_driver::store_of_guest(std::string_view bytes, driver_outputs& outputs,
   if (ready != readiness::ready) return ready == readiness::past;
   auto& c = carried_.at(piece->partition);
   if (const auto damage = c.settings.store->stage(piece->is_first, piece->bytes)) {
-    c.core->take_out_of_service(*damage);
+    c.core->fail(*damage);
   } else if (piece->is_last) {
     c.core->checkpoint();
     if (install(c, {{piece->index, {}}, hosted_by(settings_.log)}, outputs, now)) c.lacks_entries = false;
@@ -121,11 +120,11 @@ void log_driver::install_own(const raft::snapshot_piece& last, driver_outputs& o
 
 bool log_driver::install(carried& c, const raft::log_start& start, driver_outputs& outputs, instant now) {
   if (const auto damage = c.settings.store->install_staged(start)) {
-    c.core->take_out_of_service(*damage);
+    c.core->fail(*damage);
     return false;
   }
   // The old core refuses the reads that wait for the disk. It has refused all other requests when its leadership ended.
-  c.core->step(told_role(c), now);
+  c.core->leave_log();
   auto last = c.core->take_ready();
   collect(c.settings.partition, last);
   c.core = c.settings.make_core();

@@ -30,18 +30,18 @@ class log_driver::admitting final : public kv::admission_queue::host {
     return core != nullptr && (core->is_serving() || core->leading_term() == term_id{});
   }
   kv::partition_core::progress evaluate(partition_id partition, std::span<kv::partition_request> requests) override {
-    return driver_.find(partition)->take(requests, stamp_, now_, driver_.find(driver_.settings_.log));
+    return driver_.find(partition)->take(requests, stamp_, now_);
   }
   bool has_slice() override {
     return std::ranges::any_of(driver_.carried_, [](const auto& c) { return c.second.core->has_slice(); });
   }
-  void take_slice() override {
+  void run_slice() override {
     for (auto& [partition, c] : driver_.carried_)
       if (c.core->has_slice()) return c.core->step(kv::next_slice{stamp_}, now_);
   }
   std::size_t proposed_bytes() override {
     std::size_t bytes = 0;
-    for (const auto& [partition, c] : driver_.carried_) bytes += c.core->proposed_bytes();
+    for (const auto& [partition, c] : driver_.carried_) bytes += c.core->proposals().bytes();
     return bytes;
   }
   bool is_store_lagging() override { return driver_.settings_.pressure() != store_pressure::none; }
@@ -75,7 +75,7 @@ void log_driver::on_fetched(partition_id partition, std::uint64_t number, timest
 void log_driver::evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
                                   const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now) {
   admitting present(*this, stamp, now);
-  admission_.take(present, partition, requests, held, now);
+  admission_.admit(present, partition, requests, held, now);
 }
 
 void log_driver::forget(partition_id partition, std::vector<std::uint64_t> origins, instant now) {

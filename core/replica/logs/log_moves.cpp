@@ -16,7 +16,7 @@ void log_moves::take(const move_message& message, instant now) {
                  // The shared log cannot go on here, so this node must not be elected to lead it.
                  [&](const damage_reported& report) {
                    auto* own = driver_.find(log_);
-                   if (own != nullptr && !own->fault()) own->take_out_of_service(report.damage);
+                   if (own != nullptr && !own->fault()) own->fail(report.damage);
                  },
              },
              message.body);

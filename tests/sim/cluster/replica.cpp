@@ -230,7 +230,7 @@ void replica::check_partition() {
     host_.note_effects(carried, core.applied_index() + (core.is_storing_ahead() ? 1 : 0));
     const auto term = driver_->role_of(carried).term;
     // A leadership may have served and be handing over already.
-    if (const auto from = core.ephemeral_keys_from(); from != term_id{}) host_.watch().keeps_keys({carried, term}, from);
+    if (const auto from = core.ephemeral_keys().handed_by(); from != term_id{}) host_.watch().keeps_keys({carried, term}, from);
     if (core.is_serving() && std::exchange(served_in_[carried], term) != term) host_.serves_now(carried, term);
   }
 }
@@ -436,7 +436,7 @@ void replica::reply(kv::partition_reply reply) {
 void replica::take_judged(raft::leadership_rounds::reads_of reads, bool is_confirmed) {
   send(to_partition_, [this, reads = std::move(reads), is_confirmed] {
     if (is_confirmed) {
-      driver_->take_confirmed(reads, host_.steady_now());
+      driver_->take_confirmed(reads);
       check_partition();
     } else if (driver_->leads_in(reads.led.term)) {
       send(to_raft_, [this, reads] {

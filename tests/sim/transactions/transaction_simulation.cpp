@@ -23,6 +23,7 @@ struct transaction_simulation::replica {
   std::uint64_t life = 0;
   std::shared_ptr<persistence::memory_store> disk = std::make_shared<persistence::memory_store>();
   std::unique_ptr<persistence::data_store> store;
+  std::unique_ptr<kv::log_leadership> leadership;
   std::unique_ptr<kv::partition_core> core;
   std::unique_ptr<kv::transaction_manager_core> manager;
   bool believes_to_lead = false;
@@ -146,6 +147,8 @@ void transaction_simulation::open(group& g, replica& r) {
   options.window_bytes_max = 0;  // each checkpoint drops the request window's answers from memory
   r.core = std::make_unique<kv::partition_core>(g.id, options, *r.store,
                                                 [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
+  r.leadership = std::make_unique<kv::log_leadership>();
+  r.core->enter_log(*r.leadership);
   catch_up(g, r);
 }
 
@@ -156,6 +159,7 @@ void transaction_simulation::catch_up(group& g, replica& r) {
 }
 
 void transaction_simulation::feed(group& g, replica& r, kv::partition_input input) {
+  if (const auto* role = std::get_if<raft::role_change>(&input)) r.leadership->on_role(*role);
   r.core->step(std::move(input), time_.steady_now());
   r.core->check_invariants();
   KAHUNA_CHECK(!r.core->fault(), r.core->describe());
@@ -173,12 +177,17 @@ void transaction_simulation::drain(group& g, replica& r) {
     commit_some(g);
   }
   const auto life = r.life;
-  for (const auto& read : ready.reads) {
+  if (r.leadership->wants_read()) {
+    const auto read = r.leadership->take_read();
     // Safe where the one who asked still leads in the same term when a majority has said so.
     time_.at(network_delay(), [this, &g, &r, life, read, term = r.term] {
       if (r.life != life) return;
       const bool is_safe = &r == g.replicas[g.leader].get() && g.term == term && r.believes_to_lead;
-      feed(g, r, std::vector<raft::read_answer>{{read.read_id, is_safe, {}}});
+      std::vector<kv::partition_reply> replies;
+      for (auto& answer : r.leadership->take_answers_of_read(read.read_id)) r.core->on_confirmation(answer, is_safe, replies);
+      r.core->check_invariants();
+      for (auto& reply : replies) replied(reply.origin, std::move(reply.response), r.clock.last());
+      drain(g, r);
     });
   }
   for (auto& reply : ready.replies) replied(reply.origin, std::move(reply.response), r.clock.last());
@@ -295,7 +304,7 @@ void transaction_simulation::lead(group& g, std::size_t leader) {
 void transaction_simulation::grant_lease(group& g) {
   if (!options_.has_leases || g.is_lease_frozen) return;
   g.lease_until = time_.now_us() + lease_us;
-  feed(g, *g.replicas[g.leader], raft::lease_grant{g.term, instant(duration(g.lease_until))});
+  g.replicas[g.leader]->leadership->on_lease({g.term, instant(duration(g.lease_until))});
 }
 
 void transaction_simulation::tick_all() {

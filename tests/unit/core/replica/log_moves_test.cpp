@@ -175,7 +175,7 @@ CAF_TEST(the shared log fetches a partition that it waits for) {
 
 CAF_TEST(a damaged partition takes the shared log that waits for it out of service) {
   await_partition();
-  own.driver.find(p1)->take_out_of_service({errc::data_corrupted, "a record is damaged"});
+  own.driver.find(p1)->fail({errc::data_corrupted, "a record is damaged"});
   CAF_CHECK_EQUAL(deliver(), "damage to 0; ");
   CAF_CHECK(!shared.driver.fault());
   deliver();

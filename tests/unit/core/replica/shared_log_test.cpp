@@ -563,7 +563,7 @@ CAF_TEST(the rest of a snapshot does not count after the partition was away) {
 
 CAF_TEST(a damaged partition does not change its log) {
   node other;
-  other.logs[p1]->find(p1)->take_out_of_service({errc::data_corrupted, "a record is damaged"});
+  other.logs[p1]->find(p1)->fail({errc::data_corrupted, "a record is damaged"});
   set(p1, {{p1, "a"}});
   join();
   other.take(p1, {.committed = entries[p1]});
@@ -715,6 +715,28 @@ CAF_TEST(the answer to a read of an earlier epoch confirms no later read) {
   const auto later = read();
   CAF_CHECK_EQUAL(count_answered(earlier), 0u);
   CAF_CHECK_EQUAL(count_answered(later), 1u);
+}
+
+CAF_TEST(one read confirms all partitions except one that was released) {
+  join();
+  elect(p0, term_id{5}, false);
+  auto& log = *leader.logs[p0];
+  for (const auto p : {p0, p1}) {
+    kv::partition_request request;
+    request.origin = p.value + 1;
+    request.op = kv::get_request{.key = "a"};
+    log.admit(p, {request}, nullptr, timestamp_at(1'700'000'000'000), now);
+  }
+  const auto reads = log.take_ready().raft.reads;
+  CAF_REQUIRE_EQUAL(reads.size(), 1u);
+  const auto refused = log.release(p1)->core->take_ready().replies;
+  CAF_REQUIRE_EQUAL(refused.size(), 1u);
+  CAF_CHECK(refused.front().origin == 2 && std::get<error>(refused.front().response).code == errc::not_leader);
+  log.take_confirmed({{p0, term_id{5}}, reads});
+  const auto answered = log.take_ready().replies;
+  CAF_REQUIRE_EQUAL(answered.size(), 1u);
+  CAF_CHECK(answered.front().origin == 1 && std::holds_alternative<kv::get_response>(answered.front().response));
+  log.check_invariants();
 }
 
 CAF_TEST(ephemeral keys move with their partition) {

@@ -37,7 +37,7 @@ struct fixture : admission_queue::host {
     return done;
   }
   bool has_slice() override { return slices != 0; }
-  void take_slice() override {
+  void run_slice() override {
     --slices;
     now += 6ms;
   }
@@ -53,7 +53,7 @@ struct fixture : admission_queue::host {
       requests[i].op = all[i];
       requests[i].deadline = now + timeout;
     }
-    queue.take(*this, partition, requests, nullptr, now);
+    queue.admit(*this, partition, requests, nullptr, now);
     return std::exchange(evaluated, {});
   }
 
@@ -198,7 +198,7 @@ CAF_TEST(the cost that a request brings is not computed again) {
   partition_request request;
   request.op = set_of(10);
   request.cost = {cost_class::bulk, mib};
-  queue.take(*this, {}, {&request, 1}, nullptr, now);
+  queue.admit(*this, {}, {&request, 1}, nullptr, now);
   CAF_CHECK_EQUAL(queue.size(), 1u);
 }
 

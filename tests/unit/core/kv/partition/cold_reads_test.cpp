@@ -104,7 +104,7 @@ CAF_TEST(writes of one cold key share a fetch and keep their order) {
 CAF_TEST(a fetched version is not cached if an entry has changed its key) {
   write_keys(1);
   // The cache is too small for the new version, so only the fetch could fill it.
-  restart_cold({.bounds = {}, .cache_bytes_max = 1'000, .history = {}});
+  restart_cold({.bounds = {}, .cache = std::make_shared<node_cache>(1'000), .history = {}});
   const auto asked = ask(get("b/1000"));
   for (const auto& one : std::exchange(fetches.front().fetches, {})) one();
   const std::string large(2'000, 'w');
@@ -207,8 +207,8 @@ CAF_TEST(cold history is removed and counted in the background) {
   CAF_CHECK_GREATER(orders, 0);
   CAF_CHECK(!core->fault());
   CAF_CHECK_EQUAL(core->look().versions_collected, 600u);
-  CAF_REQUIRE(core->take_history_news());
-  CAF_CHECK_EQUAL(core->census().usage().front().live_bytes, 300u * 7);
+  CAF_REQUIRE(core->background().take_history_news());
+  CAF_CHECK_EQUAL(core->background().census().usage().front().live_bytes, 300u * 7);
 }
 
 CAF_TEST(a follower keeps its cache current for when it leads) {

@@ -899,6 +899,17 @@ CAF_TEST(without a lease an ephemeral write waits until the leadership is confir
   CAF_CHECK_EQUAL(answer(read), "not_leader");
 }
 
+CAF_TEST(an empty entry is proposed on request) {
+  lead(1);
+  commit();
+  core->propose_empty_entry();
+  core->propose_empty_entry();
+  drain();
+  CAF_CHECK_EQUAL(uncommitted.size(), 1u);
+  commit();
+  CAF_CHECK(core->applied_index() == last && core->proposals().is_empty());
+}
+
 CAF_TEST(an expired lease gives no ephemeral answer) {
   lead(1, false);
   commit();

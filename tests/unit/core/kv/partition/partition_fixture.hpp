@@ -36,6 +36,8 @@ struct partition_fixture {
     store = std::move(*opened);
     core = std::make_unique<partition_core>(partition_id{0}, with, *store,
                                             [](std::string_view payload) { return messages::decode<write_batch>(payload); });
+    leadership = std::make_unique<log_leadership>();
+    core->enter_log(*leadership);
     committed_entries again;
     for (const auto& entry : log)
       if (entry.index > store->applied_index()) again.entries.push_back(entry);
@@ -45,8 +47,23 @@ struct partition_fixture {
     reads.clear();
   }
 
+  // These pass Raft's events on as the log's driver does.
   void step(partition_input input) {
+    if (const auto* role = std::get_if<raft::role_change>(&input)) leadership->on_role(*role);
+    if (const auto* handover = std::get_if<raft::handover>(&input); handover != nullptr && handover->is_under_way) leadership->on_handover();
     core->step(std::move(input), now);
+    finish_step();
+  }
+  void step(const raft::lease_grant& lease) { leadership->on_lease(lease); }
+  void step(const std::vector<raft::read_answer>& answers) {
+    std::vector<partition_reply> released;
+    for (const auto& read : answers)
+      for (auto& waiting : leadership->take_answers_of_read(read.read_id)) core->on_confirmation(waiting, read.is_safe, released);
+    keep_replies(std::move(released));
+    finish_step();
+  }
+
+  void finish_step() {
     core->check_invariants();
     drain();
     while (takes_slices && core->has_slice()) take_slice();
@@ -67,13 +84,17 @@ struct partition_fixture {
       CAF_REQUIRE(ready.proposal_term == term);
       uncommitted.push_back({term, log_index{0}, raft::entry_kind::command, messages::encode(*batch, level)});
     }
-    for (auto& reply : ready.replies) {
+    keep_replies(std::move(ready.replies));
+    if (leadership->wants_read()) reads.push_back(leadership->take_read().read_id);
+    for (const auto& question : ready.manager.questions) questions.push_back(question);
+    for (auto& order : ready.fetches) fetches.push_back(std::move(order));
+  }
+
+  void keep_replies(std::vector<partition_reply> sent) {
+    for (auto& reply : sent) {
       CAF_REQUIRE(!replies.contains(reply.origin));
       replies.emplace(reply.origin, std::move(reply.response));
     }
-    for (const auto& read : ready.reads) reads.push_back(read.read_id);
-    for (const auto& question : ready.manager.questions) questions.push_back(question);
-    for (auto& order : ready.fetches) fetches.push_back(std::move(order));
   }
 
   // Runs the oldest order, as a reading thread would.
@@ -179,6 +200,7 @@ struct partition_fixture {
     return all;
   };
   std::unique_ptr<persistence::data_store> store;
+  std::unique_ptr<log_leadership> leadership;
   std::unique_ptr<partition_core> core;
   instant now{std::chrono::seconds(100)};
   std::uint64_t wall = wall_ms;

@@ -28,12 +28,12 @@ CAF_TEST(applied writes are settled and later ones have higher stamps) {
   ask(set("k", "v"));
   commit();
   const auto first = modified();
-  CAF_CHECK(core->settled_stamp() >= first);
+  CAF_CHECK(core->contents().settled_stamp() >= first);
   ask(set("k", "w"));
-  const auto before = core->settled_stamp();
+  const auto before = core->contents().settled_stamp();
   commit();
   const auto second = modified();
-  CAF_CHECK(before < second && core->settled_stamp() >= second);
+  CAF_CHECK(before < second && core->contents().settled_stamp() >= second);
 }
 
 CAF_TEST(prepared writes are not settled however much is applied after them) {
@@ -44,14 +44,14 @@ CAF_TEST(prepared writes are not settled however much is applied after them) {
     wall += 1'000;
     ask(set("other", "w"));
     commit();
-    CAF_CHECK(core->settled_stamp() < prepared);
+    CAF_CHECK(core->contents().settled_stamp() < prepared);
   }
   // Written with the commit's stamp, older than entries applied since.
   demand(participant_resolve{prepared + 1});
-  CAF_CHECK(core->settled_stamp() < prepared);
+  CAF_CHECK(core->contents().settled_stamp() < prepared);
   commit();
   CAF_CHECK_EQUAL(modified(), prepared + 1);
-  CAF_CHECK_EQUAL(core->settled_stamp(), store->applied_stamp());
+  CAF_CHECK_EQUAL(core->contents().settled_stamp(), store->applied_stamp());
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
@@ -117,9 +117,9 @@ struct random_run : participant_fixture {
       }
     }
     follower.step(std::move(news));
-    CAF_REQUIRE(core->settled_stamp() >= settled);
-    CAF_REQUIRE_EQUAL(follower.core->settled_stamp(), core->settled_stamp());
-    settled = core->settled_stamp();
+    CAF_REQUIRE(core->contents().settled_stamp() >= settled);
+    CAF_REQUIRE_EQUAL(follower.core->contents().settled_stamp(), core->contents().settled_stamp());
+    settled = core->contents().settled_stamp();
   }
 
   prng dice;
