@@ -31,7 +31,7 @@ class shared_acquaintances {
 
   void on_map(const routing::partition_map& map) {
     const std::lock_guard lock(mutex_);
-    known_.take_map(map);
+    known_.on_map(map);
     noted_level_ = map.noted_level;
     look_whether_to_wait();
   }
@@ -50,7 +50,7 @@ class shared_acquaintances {
   // Returns whether this node will never take part.
   bool on_refused_by(node_id member) {
     const std::lock_guard lock(mutex_);
-    known_.take_refused_by(member);
+    known_.on_refused_by(member);
     return known_.waits_in_vain();
   }
   bool takes_part() const { return takes_part_; }

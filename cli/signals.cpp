@@ -38,7 +38,7 @@ std::array<struct sigaction, NSIG> actions_before_stop{};
 // One Ctrl-C may raise two signals, for the process and for its group.
 constexpr std::int64_t same_wish_ms = 500;
 
-void take_stop(int signal) {
+void on_stop_signal(int signal) {
   const auto now_ms = stop_clock.load()();
   if (is_stop_raised == 0) {
     stop_raised_at_ms = now_ms;
@@ -49,7 +49,7 @@ void take_stop(int signal) {
   }
 }
 
-// Stores the former handlers of the signals, which take_stop() needs from the first signal on.
+// Stores the former handlers of the signals, which on_stop_signal() needs from the first signal on.
 const std::initializer_list<int>& prepare_stop(const std::initializer_list<int>& signals, signal_clock now_ms) {
   stop_clock = now_ms;
   is_stop_raised = 0;
@@ -174,7 +174,7 @@ std::int64_t monotonic_ms() {
 }
 
 stop_signals::stop_signals(std::initializer_list<int> signals, signal_clock now_ms)
-    : handlers_(prepare_stop(signals, now_ms), take_stop) {}
+    : handlers_(prepare_stop(signals, now_ms), on_stop_signal) {}
 
 bool stop_signals::is_raised() const { return is_stop_raised != 0; }
 

@@ -143,7 +143,7 @@ void prefix_reading::ask_page(std::size_t number) {
   if (p.is_under_way || settled_) return;
   p.is_under_way = true;
   const auto take = [self = shared_from_this(), number](kv::operation_response response) {
-    self->take_answer(number, std::move(response));
+    self->on_answer(number, std::move(response));
   };
   if (options_.as_of != timestamp{} && !p.is_settled)
     return channel_.ask(
@@ -179,14 +179,14 @@ bool prefix_reading::begin_first_bytes(part& p, const error& failure) const {
   return true;
 }
 
-void prefix_reading::take_answer(std::size_t number, kv::operation_response response) {
+void prefix_reading::on_answer(std::size_t number, kv::operation_response response) {
   const std::lock_guard guard(mutex_);
   parts_[number].is_under_way = false;
-  if (!failure_) take_page(number, std::move(response));
+  if (!failure_) on_page(number, std::move(response));
   settle_if_quiet();
 }
 
-void prefix_reading::take_page(std::size_t number, kv::operation_response response) {
+void prefix_reading::on_page(std::size_t number, kv::operation_response response) {
   auto& p = parts_[number];
   if (p.denial) {
     const auto* refused = std::get_if<error>(&response);

@@ -74,8 +74,8 @@ class prefix_reading : public std::enable_shared_from_this<prefix_reading> {
   void ask_parts();
   bool is_wanted_ahead(const part& p) const;
   void ask_page(std::size_t number);
-  void take_answer(std::size_t number, kv::operation_response response);
-  void take_page(std::size_t number, kv::operation_response response);
+  void on_answer(std::size_t number, kv::operation_response response);
+  void on_page(std::size_t number, kv::operation_response response);
   bool begin_first_bytes(part& p, const error& failure) const;
   void go_on();
   void keep_history();

@@ -46,9 +46,9 @@
 #include "config/memory_plan.hpp"
 #include "core/kv/mvcc/ephemeral_memory.hpp"
 #include "core/replica/automatic_rejoin.hpp"
+#include "core/replica/beginning.hpp"
 #include "messages/connection/broker_system.hpp"
 #include "messages/wall_clock.hpp"
-#include "core/replica/beginning.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
 #include "node/monitoring/file_checker.hpp"
 #include "node/monitoring/node_door.hpp"
@@ -168,7 +168,7 @@ struct running_node::implementation {
   std::shared_ptr<kv::node_cache> cache;
   std::shared_ptr<actors::reading_threads> reading;  // nullptr until the memory is divided
   std::atomic<bool> may_form_otherwise{false};       // this founder has neither voted before its start, nor got a map since
-  std::shared_ptr<kv::time_budget> network_time;    // of the partitions on the network's thread
+  std::shared_ptr<kv::time_budget> network_time;     // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;
   membership member;  // as known at the start

@@ -64,7 +64,7 @@ event_loop::event_loop(event_loop& first, event_log& events)
 event_loop::event_loop(std::size_t workers, event_log& events) : event_loop(*this, events) {
   for (std::size_t i = 0; i < workers; ++i)
     workers_.emplace_back([this] {
-      take_role(thread_role::http_worker);
+      assume_role(thread_role::http_worker);
       serve_jobs(usual_);
     });
   for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });

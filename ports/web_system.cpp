@@ -71,7 +71,7 @@ struct web_system::server_thread {
         network(dynamic_cast<caf::io::network::default_multiplexer&>(actors->system.middleman().backend())),
         driver(std::make_unique<loop_driver>(network, *loop)) {
     run_there([this] {
-      take_role(thread_role::http);
+      assume_role(thread_role::http);
       ::pthread_setname_np(::pthread_self(), "http");
       messages::turn_off_logger_of_this_thread();
       driver->begin();

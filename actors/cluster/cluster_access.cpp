@@ -113,7 +113,7 @@ cluster_access::cluster_access(cluster_pointer self)
       stored_uses_(
           std::string(kv::secret_uses_key),
           [](std::string_view stored) { return messages::decode<access::secret_uses>(stored); }, 2 * tokens_above) {
-  spread_.take_own(newest().version);
+  spread_.on_own(newest().version);
 }
 
 const access::access_record& cluster_access::newest() const { return *self_->state.settings.access->newest(); }
@@ -299,7 +299,7 @@ void cluster_access::on_heard(access_heard& heard) {
 
 void cluster_access::on_version_followed(const access_taken& taken) {
   if (taken.version <= spread_.own()) return settle();
-  spread_.take_own(taken.version);
+  spread_.on_own(taken.version);
   tell_version();
   settle();
 }

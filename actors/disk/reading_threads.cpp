@@ -77,7 +77,7 @@ std::size_t reading_threads::size() {
 
 void reading_threads::work(threads::iterator self) {
   ::pthread_setname_np(::pthread_self(), "reading");
-  take_role(thread_role::reading);
+  assume_role(thread_role::reading);
   persistence::disk_calls::share_place_of_fetches();
   for (std::unique_lock lock(mutex_);;) {
     ++idle_;

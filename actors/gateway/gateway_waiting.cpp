@@ -32,7 +32,7 @@ void drop_waiting(gateway_pointer self, std::uint64_t token) {
 // Takes a claim back by its number: if another node has it, or is just granting it, the client's session would keep the lock.
 // Tried once: it fails if the partition's leader has changed, which ends the claim too, or if this node stops, which ends the
 // client's connection.
-void take_back(gateway_pointer self, const gateway_request& denied, const kv::claim_request& claim) {
+void withdraw(gateway_pointer self, const gateway_request& denied, const kv::claim_request& claim) {
   messages::client_request release;
   release.issued_at = self->state.settings.clock->now();
   release.budget_ms = self->state.settings.budget_ms_max;
@@ -75,7 +75,7 @@ void judge_waiting(gateway_pointer self) {
     tell_gone(self, waiting.token, request);
     note_unknown(state, waiting.token);
     answer(self, waiting.token, std::move(*why));
-    if (const auto* claim = std::get_if<kv::claim_request>(request.judged.get())) take_back(self, request, *claim);
+    if (const auto* claim = std::get_if<kv::claim_request>(request.judged.get())) withdraw(self, request, *claim);
   }
 }
 

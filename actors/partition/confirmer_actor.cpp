@@ -44,7 +44,7 @@ confirmer_handle::behavior_type confirmer_actor(self_pointer self, confirmer_set
         settle(self);
       },
       [=](const leadership_answered& answered) {
-        self->state.rounds->take_answer(answered.peer, answered.answer);
+        self->state.rounds->on_answer(answered.peer, answered.answer);
         settle(self);
       },
       [=](const link_askable& news) {

@@ -139,7 +139,7 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
                    {{"partition", std::to_string(partition.value)}, {"index", std::to_string(index.value)}});
     if (partition == log) post(self, state.data_keeper, flush_data{false});
   }
-  state.moves->take_outputs(outputs, now_of(*self));
+  state.moves->on_outputs(outputs, now_of(*self));
   deliver_moves(self);
   if (outputs.transactions != kv::transaction_counts{}) state.settings.metrics->transactions_ended(outputs.transactions);
   if (!outputs.leaders.empty()) {
@@ -330,7 +330,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](reads_judged& judged) {
         auto& current = self->state;
         if (judged.is_confirmed) {
-          current.driver->take_confirmed(judged.reads);
+          current.driver->on_confirmed(judged.reads);
         } else if (current.driver->leads_in(judged.reads.led.term)) {
           partition_outputs asked;
           asked.reads = std::move(judged.reads.reads);
@@ -393,7 +393,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         post(self, self->state.data_keeper, flush_data{true});
       },
       [=](const data_flushed&) { honour(self, self->state.driver->take_flushed()); },
-      [=](const room_changed& news) { self->state.driver->take_room(news.room, news.takes_snapshots, now_of(*self)); },
+      [=](const room_changed& news) { self->state.driver->on_room(news.room, news.takes_snapshots, now_of(*self)); },
       [=](const sweep_tick& due) {
         auto& current = self->state;
         if (due.partition) {

@@ -98,7 +98,7 @@ void compare(self_pointer self) {
 
 void take_recorded(self_pointer self, const replica_recorded& done) {
   auto& state = self->state;
-  state.hosting->take_recorded(done.partition, done.is_hosted);
+  state.hosting->on_recorded(done.partition, done.is_hosted);
   if (state.is_stopping) return;
   if (done.is_hosted) {
     auto opened = state.settings.open(done.partition, state.hosting->map());

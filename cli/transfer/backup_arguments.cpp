@@ -62,7 +62,7 @@ class backup_reader {
       if (skip("as")) {
         order.as_of = take_moment();
       } else if (skip("without")) {
-        take_omission(order);
+        read_omission(order);
       } else if (skip("anyway")) {
         order.accepts_loss = true;
       } else if (skip("follow")) {
@@ -185,7 +185,7 @@ class backup_reader {
   }
 
   // Reads the word after `without`.
-  void take_omission(restore_command& order) {
+  void read_omission(restore_command& order) {
     if (skip("users"))
       order.is_without_users = true;
     else if (skip("waiting"))

@@ -89,7 +89,7 @@ kept_state checked_backup::saved_state(const std::string& prefix) const {
     return std::make_shared<backup::saved_state>(opener_of(found_, chain_), chain_.size(), as_of_, prefix, which);
   };
   const auto own = open(backup::saved_keys::own);
-  own->take_users_upto(found_.position_of(chain_, as_of_));
+  own->note_users_upto(found_.position_of(chain_, as_of_));
   return {[own] { return own->next(); }, [etcd = open(backup::saved_keys::etcd)] { return etcd->next(); },
           [own] { return own->users(); },
           [omitted = shortfall().omitted](std::string_view key) { return is_among(omitted, key); }};

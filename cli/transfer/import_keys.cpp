@@ -141,7 +141,7 @@ class importer {
       const auto now = time_.now_ms();
       if (next.expires_at_ms <= now) {
         const std::lock_guard guard(shared_->mutex);
-        return shared_->ledger.take_expired(next);
+        return shared_->ledger.note_expired(next);
       }
       request.expires_ms = static_cast<std::int64_t>(next.expires_at_ms - now);
     }

@@ -49,7 +49,7 @@ void import_tracker::take(line_set sent, const kv::operation_response& answer, t
   window_.retry(std::move(sent), now);
 }
 
-void import_tracker::take_expired(const line_set& next) {
+void import_tracker::note_expired(const line_set& next) {
   ++expired_;
   close(next);
 }

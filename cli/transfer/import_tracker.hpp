@@ -55,7 +55,7 @@ class import_tracker {
   void add(line_set& next, time_point now);
   void take(line_set sent, const kv::operation_response& answer, time_point now);
   // Takes a line that expired before it was sent.
-  void take_expired(const line_set& next);
+  void note_expired(const line_set& next);
 
   // Returns a line to be sent again now.
   std::optional<line_set> take_due(time_point now) { return window_.take_due(now); }

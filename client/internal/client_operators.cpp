@@ -265,11 +265,11 @@ struct client::node_drain : followed_order<client::node_drain> {
   void order() {
     caf::anon_send(actor, membership_submission{routing::drain_member{node}, timeout,
                                                 [self = shared_from_this()](std::optional<error> refusal) {
-                                                  self->take_answer(std::move(refusal));
+                                                  self->on_answer(std::move(refusal));
                                                 }});
   }
 
-  void take_answer(std::optional<error> refusal) {
+  void on_answer(std::optional<error> refusal) {
     const auto now = std::chrono::steady_clock::now();
     if (!refusal) {
       until = std::max(until, now + timeout);

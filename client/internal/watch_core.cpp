@@ -263,7 +263,7 @@ void watch_core::answer_came(std::uint64_t number, kv::operation_response answer
   }
   if (p.asked != number) return;
   p.asked = 0;
-  if (auto* failure = std::get_if<error>(&answer)) return take_failure(p, std::move(*failure), now);
+  if (auto* failure = std::get_if<error>(&answer)) return on_failure(p, std::move(*failure), now);
   p.failures = 0;
   p.has_answered = true;
   p.is_told = true;
@@ -275,12 +275,12 @@ void watch_core::answer_came(std::uint64_t number, kv::operation_response answer
     failure_ = wrong_reply();
     return;
   }
-  if (page != nullptr) return take_page(p, std::move(*page));
-  if (changes->oldest != timestamp{}) return take_collected(changes->oldest, now);
-  take_changes(p, std::move(*changes), now);
+  if (page != nullptr) return on_page(p, std::move(*page));
+  if (changes->oldest != timestamp{}) return on_collected(changes->oldest, now);
+  on_changes(p, std::move(*changes), now);
 }
 
-void watch_core::take_changes(part& p, kv::changes_response answer, instant now) {
+void watch_core::on_changes(part& p, kv::changes_response answer, instant now) {
   if (answer.is_reset) return on_reset(now);
   if (answer.upto < p.upto || answer.upto == timestamp{}) {
     failure_ = error{errc::internal, "a node answered with changes older than those it was asked for"};
@@ -339,7 +339,7 @@ void watch_core::end_beginning() {
   phase_ = is_state_due_ ? phase::listing : phase::following;
 }
 
-void watch_core::take_page(part& p, kv::list_response page) {
+void watch_core::on_page(part& p, kv::list_response page) {
   std::vector<kv::key_change> present;
   present.reserve(page.items.size());
   for (auto& item : page.items) {
@@ -361,7 +361,7 @@ void watch_core::take_page(part& p, kv::list_response page) {
 
 void watch_core::on_clock(part& p, const kv::operation_response& answer, instant now) {
   p.clock_asked = 0;
-  if (const auto* failure = std::get_if<error>(&answer)) return take_failure(p, *failure, now);
+  if (const auto* failure = std::get_if<error>(&answer)) return on_failure(p, *failure, now);
   const auto* clock = std::get_if<kv::clock_response>(&answer);
   if (clock == nullptr) {
     failure_ = wrong_reply();
@@ -373,9 +373,9 @@ void watch_core::on_clock(part& p, const kv::operation_response& answer, instant
   if (std::all_of(parts_.begin(), parts_.end(), [](const part& one) { return one.has_clock; })) sync_ = sync_phase::reaching;
 }
 
-void watch_core::take_failure(part& p, error failure, instant now) {
+void watch_core::on_failure(part& p, error failure, instant now) {
   if (failure.code == errc::view_lost) return begin_anew(now);
-  if (failure.code == errc::history_collected) return take_collected({}, now);
+  if (failure.code == errc::history_collected) return on_collected({}, now);
   const bool is_late = query_.begin_within.count() != 0 && !p.has_answered && failure.code == errc::unavailable;
   if (is_late || is_cluster_left(failure)) {
     failure_ = std::move(failure);
@@ -385,7 +385,7 @@ void watch_core::take_failure(part& p, error failure, instant now) {
   // position is from another cluster, whose clock is ahead. A request without the stamp to resolve shows which.
   const bool is_too_soon = failure.code == errc::invalid_argument && p.until != timestamp{};
   if (failure.code == errc::invalid_argument && !is_too_soon && p.is_told && phase_ == phase::following)
-    return take_collected({}, now);
+    return on_collected({}, now);
   p.is_until_refused = is_too_soon && phase_ == phase::following;
   if (!is_retryable(failure.code) && failure.code != errc::read_only && !is_too_soon) {
     failure_ = std::move(failure);
@@ -399,7 +399,7 @@ void watch_core::take_failure(part& p, error failure, instant now) {
 }
 
 // `oldest`: where the history begins; 0: unknown.
-void watch_core::take_collected(timestamp oldest, instant now) {
+void watch_core::on_collected(timestamp oldest, instant now) {
   if (query_.with_state || phase_ != phase::following) return begin_anew(now);
   failure_ = changes_collected(oldest);
 }

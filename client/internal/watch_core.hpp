@@ -131,14 +131,14 @@ class watch_core {
   bool is_early(instant when, instant now);
   bool is_full(const part& p) const;
 
-  void take_changes(part& p, kv::changes_response answer, instant now);
+  void on_changes(part& p, kv::changes_response answer, instant now);
   static void note_complete(part& p);
   std::optional<std::chrono::steady_clock::time_point> complete_at() const;
   std::uint32_t wait_ms() const;
-  void take_page(part& p, kv::list_response page);
+  void on_page(part& p, kv::list_response page);
   void on_clock(part& p, const kv::operation_response& answer, instant now);
-  void take_failure(part& p, error failure, instant now);
-  void take_collected(timestamp oldest, instant now);
+  void on_failure(part& p, error failure, instant now);
+  void on_collected(timestamp oldest, instant now);
   void on_reset(instant now);
   void begin_anew(instant now);
   void end_beginning();

@@ -37,7 +37,7 @@ struct joining : std::enable_shared_from_this<joining> {
   }
 
   void take(result<std::vector<kv::listed_key>> batch) {
-    if (!batch) return take_failure(batch.error());
+    if (!batch) return on_failure(batch.error());
     const bool is_over = batch->empty();
     if (const auto& meter = query.options.meter)
       for (const auto& key : *batch)
@@ -56,7 +56,7 @@ struct joining : std::enable_shared_from_this<joining> {
     go_on();
   }
 
-  void take_failure(error failure) {
+  void on_failure(error failure) {
     const bool is_lost = failure.code == errc::view_lost;
     if (is_lost && until && now() < *until) return begin();
     if (is_lost) failure.code = errc::unavailable;

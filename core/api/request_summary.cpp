@@ -65,9 +65,7 @@ cost_class class_of(const participant_request& asked) {
   if (std::holds_alternative<participant_list>(asked.body)) return cost_class::scan;
   const auto* several = std::get_if<participant_reserve>(&asked.body);
   const auto wants_value = [](const participant_read& read) { return read.value_bytes_max == any_value_bytes; };
-  // A promise takes one request, and would block others if its release overtook it.
-  if (several == nullptr || several->mode == reserve_mode::promised) return cost_class::small;
-  return std::ranges::count_if(several->reads, wants_value) > 1 ? cost_class::read : cost_class::small;
+  return several != nullptr && std::ranges::count_if(several->reads, wants_value) > 1 ? cost_class::read : cost_class::small;
 }
 
 request_cost cost_with(const operation& op, const std::vector<named_range>& ranges) {

@@ -36,11 +36,11 @@ void disk_pace::look(const disk_places& seen, const sync_totals& syncs, duration
   }
   // A late disk makes its leaders write. If every sync of a slow disk were late, those writes would never end.
   reading_.is_late = reading_.waited >= std::max(options_.brief_max / 5, slow_from * reading_.sync_time);
-  take_syncs(syncs, passed);
+  on_syncs(syncs, passed);
 }
 
 // Ignores syncs during which the process was stopped. They end by the first look after the pause, or soon after.
-void disk_pace::take_syncs(const sync_totals& all, duration passed) {
+void disk_pace::on_syncs(const sync_totals& all, duration passed) {
   const auto last = std::exchange(seen_syncs_, all);
   if (passed > options_.pause_max) unfair_looks_ = 2;
   if (unfair_looks_ > 0) {

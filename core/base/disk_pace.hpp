@@ -63,7 +63,7 @@ class disk_pace {
   const pace_reading& reading() const { return reading_; }
 
  private:
-  void take_syncs(const sync_totals& all, duration passed);
+  void on_syncs(const sync_totals& all, duration passed);
 
   struct place {
     std::uint64_t seen = 0;

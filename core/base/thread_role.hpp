@@ -23,7 +23,7 @@ constexpr int niceness_of(thread_role role) {
 }
 
 // Lowers the priority of the calling thread, the first time that it calls. On Linux, each thread has a nice value of its own.
-inline void take_role(thread_role role) {
+inline void assume_role(thread_role role) {
   [[maybe_unused]] thread_local const int status =
       ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + niceness_of(role));
 }

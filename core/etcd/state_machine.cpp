@@ -360,7 +360,7 @@ void state_machine::finish_batch(kv::write_batch& batch) {
   batch.mutations.push_back({std::string(log_name), std::move(record)});
 }
 
-void state_machine::take_applied(kv::proposal_number proposal) {
+void state_machine::on_applied(kv::proposal_number proposal) {
   events_.forget();
   while (!under_way_.empty() && under_way_.front().proposal <= proposal) {
     const auto& entry = under_way_.front();

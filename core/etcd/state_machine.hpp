@@ -78,7 +78,7 @@ class state_machine {
 
   // Adds the log of its changes to the open batch, which is about to be proposed.
   void finish_batch(kv::write_batch& batch);
-  void take_applied(kv::proposal_number proposal);
+  void on_applied(kv::proposal_number proposal);
   // Answers the watches that the applied entries concern, and takes the next step of a sweep.
   void continue_after_applied(instant now);
   // Compacts history older than this; 0: never.

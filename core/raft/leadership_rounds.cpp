@@ -47,7 +47,7 @@ void leadership_rounds::on_reads(const reads_of& asked) {
   for (const auto& one : asked.reads) of.reads.push_back({one, last_question_, ticks_});
 }
 
-void leadership_rounds::take_answer(node_id from, const leadership_answer& answer) {
+void leadership_rounds::on_answer(node_id from, const leadership_answer& answer) {
   const auto found = peers_.find(from);
   if (found == peers_.end() || found->second.asked != answer.number || answer.number == 0) {
     KAHUNA_SOMETIMES("read.answer_to_an_earlier_question");

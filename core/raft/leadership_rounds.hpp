@@ -91,7 +91,7 @@ class leadership_rounds {
   };
 
   void on_reads(const reads_of& asked);
-  void take_answer(node_id peer, const leadership_answer& answer);
+  void on_answer(node_id peer, const leadership_answer& answer);
   // `is_askable`: the node is connected, and speaks the format level.
   void on_peer(node_id peer, bool is_askable);
   void tick();

@@ -22,7 +22,7 @@ class access_propagation {
   // Reports come once a second.
   static constexpr duration told_within = std::chrono::seconds(3);
 
-  void take_own(std::uint64_t version) { own_ = version; }
+  void on_own(std::uint64_t version) { own_ = version; }
   std::uint64_t own() const { return own_; }
   void hear(node_id node, std::uint64_t version, instant now);
   // The node is no longer connected, and may restart with an older version.

@@ -37,7 +37,7 @@ hosting::steps hosting::compare() {
   return found;
 }
 
-void hosting::take_recorded(partition_id partition, bool is_hosted) {
+void hosting::on_recorded(partition_id partition, bool is_hosted) {
   under_way_.erase(partition);
   if (is_hosted)
     hosted_.insert(partition);

@@ -28,7 +28,7 @@ class hosting {
   bool take_map(const routing::partition_map& map);
   const routing::partition_map& map() const { return map_; }
 
-  // Ends with take_recorded().
+  // Ends with on_recorded().
   struct step {
     partition_id partition;
     bool is_made = false;
@@ -39,10 +39,10 @@ class hosting {
     std::optional<std::uint64_t> settled;
   };
   // Returns the steps to begin now, one for each differing partition. To be called after a change of the map and after
-  // take_recorded(). The steps must end in their order: a host would skip the state of a guest that is not there yet.
+  // on_recorded(). The steps must end in their order: a host would skip the state of a guest that is not there yet.
   steps compare();
 
-  void take_recorded(partition_id partition, bool is_hosted);
+  void on_recorded(partition_id partition, bool is_hosted);
 
  private:
   const node_id self_;

@@ -433,7 +433,7 @@ std::uint64_t compiler::number_option(token name, token given, std::uint64_t max
   fail_at(given, option + " expects milliseconds from 1 to " + std::to_string(max) + ", not " + script::quoted(text_of(given)));
 }
 
-void compiler::take_option(token name, token given) {
+void compiler::read_option(token name, token given) {
   // Those after the first three choose among mechanisms of the original, and are ignored.
   static constexpr auto known =
       std::to_array<std::string_view>({"timeout", "snapshot", "autoCommit", "locking", "priority", "admissionWait",

@@ -72,7 +72,7 @@ class compiler {
   [[noreturn]] void refuse_scan(token word) const;
 
   void begin_transaction() { commits_at_end_ = false; }
-  void take_option(token name, token given);
+  void read_option(token name, token given);
 
  private:
   void emit_constant(value constant, token place);

@@ -40,7 +40,8 @@ raft::log_position applied_logs::end_of(partition_id id) const {
   const auto applied = stores_.at(id)->applied_index();
   const auto epoch = replica::epoch_of(applied);
   // A guest of a new voter has no state before its first snapshot.
-  if (const auto host = ends_.find(log_of(id)); applied == replica::begin_of_epoch(1) && host != ends_.end() && host->second.index == log_index{})
+  if (const auto host = ends_.find(log_of(id));
+      applied == replica::begin_of_epoch(1) && host != ends_.end() && host->second.index == log_index{})
     return {};
   if (const auto left = left_at_.find(id); left != left_at_.end() && applied == replica::begin_of_epoch(epoch))
     return left->second;

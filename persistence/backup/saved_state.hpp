@@ -42,7 +42,7 @@ class saved_state {
   result<std::optional<key_record>> next_change();
 
   // Ignores the users and roles in the files after this one (archive::position_of). It must be called before next().
-  void take_users_upto(std::size_t number) { last_with_users_ = number; }
+  void note_users_upto(std::size_t number) { last_with_users_ = number; }
   // The newest users and roles; known once the last key was returned.
   const std::optional<access::access_record>& users() const { return users_; }
 

@@ -18,7 +18,7 @@ std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Sta
 }
 
 void compaction_thread::work() {
-  take_role(thread_role::compaction);
+  assume_role(thread_role::compaction);
   for (std::unique_lock guard(lock_);;) {
     changed_.wait(guard, [&] { return call_ != nullptr || is_stopped_; });
     if (call_ == nullptr) return;

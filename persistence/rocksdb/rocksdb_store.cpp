@@ -123,7 +123,7 @@ class damage_listener final : public rocksdb::EventListener {
 class compaction_listener final : public rocksdb::EventListener {
  public:
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
-    take_role(thread_role::compaction);
+    assume_role(thread_role::compaction);
     ++begun_;
   }
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {

@@ -306,7 +306,7 @@ class scenario {
     if (!to.is_up()) return;
     if (message.question) return answer(to.id(), message.from, *message.question);
     if (message.answer) {
-      nodes_.at(to.id()).rounds.take_answer(message.from, *message.answer);
+      nodes_.at(to.id()).rounds.on_answer(message.from, *message.answer);
       return confirm(to);
     }
     to.step(raft::receive{{message.from, message.message.body}}, now_);

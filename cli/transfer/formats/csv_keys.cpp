@@ -23,8 +23,8 @@ class csv_reader {
     csv_rows rows(text_, heading_.separator);
     while (auto row = rows.next()) {
       check_quotes(*row);
-      if (row->line < heading_.line) take_title(*row);
-      if (row->line > heading_.line) take_row(*row);
+      if (row->line < heading_.line) read_title(*row);
+      if (row->line > heading_.line) add_row(*row);
     }
   }
 
@@ -76,7 +76,7 @@ class csv_reader {
                     "where it begins");
   }
 
-  void take_title(const csv_row& row) {
+  void read_title(const csv_row& row) {
     // A heading that is known only by its usual names may be a row of data.
     const bool is_named = !options_.key_column.empty() || !options_.value_column.empty();
     if (!is_named && row.filled_count() > 1 && !row.fields.front().text.starts_with('#'))
@@ -88,7 +88,7 @@ class csv_reader {
                   "the heading is in line " + std::to_string(heading_.line) + ", and the text above it is skipped");
   }
 
-  void take_row(csv_row& row) {
+  void add_row(csv_row& row) {
     check_width(row);
     if (heading_.is_padded) remove_padding(row);
     if (is_heading_again(row)) throw file_mistake{row.line, "the heading is repeated here; remove the line"};

@@ -26,7 +26,7 @@ class etcd_reader {
  public:
   etcd_reader(const reading_options& options, found_keys& found) : options_(options), found_(found) {}
 
-  void take_answer(const json_node& answer) {
+  void on_answer(const json_node& answer) {
     require_distinct_names(answer, "etcd's answer");
     for (const auto& field : answer.items)
       if (field.name != "header" && field.name != "count" && field.name != "more" &&
@@ -44,10 +44,10 @@ class etcd_reader {
                                 " of the keys that match; repeat etcdctl get without --limit and --count-only, or to import "
                                 "this part, add: without more"};
     if (pairs != nullptr)
-      for (const auto& pair : pairs->items) take_pair(pair);
+      for (const auto& pair : pairs->items) add_pair(pair);
   }
 
-  void take_pair(const json_node& pair) {
+  void add_pair(const json_node& pair) {
     const auto place = "item " + std::to_string(++number_);
     auto key = decoded(pair.find("key"));
     auto value = decoded(pair.find("value"));
@@ -94,9 +94,9 @@ void read_etcd(const std::vector<json_node>& roots, const reading_options& optio
   etcd_reader source(options, found);
   for (const auto& record : records_of(roots)) {
     if (record.has("header") || record.has("kvs"))
-      source.take_answer(record);
+      source.on_answer(record);
     else
-      source.take_pair(record);
+      source.add_pair(record);
   }
   source.finish();
 }

@@ -15,7 +15,7 @@ class json_reader {
   json_reader(const reading_options& options, found_keys& found) : options_(options), found_(found) {}
 
   // `skipped`: a field that is not stored.
-  void take_fields(const json_node& object, const std::string& prefix, const json_node* skipped = nullptr) {
+  void add_fields(const json_node& object, const std::string& prefix, const json_node* skipped = nullptr) {
     require_distinct_names(object, prefix.empty() ? "the outermost object" : cited(prefix));
     for (const auto& field : object.items) {
       const auto key = prefix + field.name;
@@ -24,9 +24,9 @@ class json_reader {
         throw file_mistake{
             0, "the key " + cited(key) + " has more than " + std::to_string(kv::key_bytes_max) + " bytes; shorten its names"};
       if (field.kind == json_kind::object && !field.items.empty())
-        take_fields(field, key + "/");
+        add_fields(field, key + "/");
       else
-        take_value(key, field);
+        add_value(key, field);
     }
   }
 
@@ -35,7 +35,7 @@ class json_reader {
       throw file_mistake{0,
                          place + " of the JSON array is not an object, so it has no key; " + std::string(whole_value_advice)};
     require_distinct_names(record, place);
-    if (options_.names_columns()) return take_named_fields(record, place);
+    if (options_.names_columns()) return add_named_fields(record, place);
     if (!record.has("key") && !record.has("key_base64"))
       throw file_mistake{0, place + " has no field \"key\"; name the field that has the keys, as in: key " +
                                 as_argument(record.items.empty() ? "id" : record.items.front().name)};
@@ -57,24 +57,24 @@ class json_reader {
     throw file_mistake{0, place + " has no field " + cited(name) + "; add it, or name another field"};
   }
 
-  void take_named_fields(const json_node& record, const std::string& place) {
+  void add_named_fields(const json_node& record, const std::string& place) {
     const std::string key_name = options_.key_column.empty() ? "key" : options_.key_column;
     const auto& key = required_field(record, key_name, place);
     if ((key.kind != json_kind::string && key.kind != json_kind::literal) || key.text.empty())
       throw file_mistake{0,
                          "the field " + cited(key.name) + " of " + place + " is empty or not text; give the key's name there"};
     if (options_.has_key_per_field) {
-      if (record.items.size() == 1) return take_value(key.text, json_node{.kind = json_kind::object});
-      return take_fields(record, key.text + "/", &key);
+      if (record.items.size() == 1) return add_value(key.text, json_node{.kind = json_kind::object});
+      return add_fields(record, key.text + "/", &key);
     }
     if (options_.value_column.empty() && (!record.has("value") || record.items.size() > 2))
       throw file_mistake{0, "it is not clear which field of " + place +
                                 " is the value; to store each field as a key KEY/FIELD, add: fields; to import one and ignore "
                                 "the others, add: value FIELD"};
-    take_value(key.text, required_field(record, options_.value_column.empty() ? "value" : options_.value_column, place));
+    add_value(key.text, required_field(record, options_.value_column.empty() ? "value" : options_.value_column, place));
   }
 
-  void take_value(const std::string& key, const json_node& value) {
+  void add_value(const std::string& key, const json_node& value) {
     if (value.kind == json_kind::null)
       found_.remark("null", cited(key) + " is null; each null is stored as the text null");
     else if (value.kind == json_kind::array)
@@ -101,7 +101,7 @@ void read_json(const std::vector<json_node>& roots, const reading_options& optio
       throw file_mistake{0,
                          "the object has the fields \"key\" and \"value\", so it may be one key or several; for one key, write "
                          "the object on one line; for a key of each field, add: format json"};
-    return source.take_fields(roots.front(), "");
+    return source.add_fields(roots.front(), "");
   }
   std::size_t number = 0;
   for (const auto& record : records_of(roots)) source.on_record(record, "item " + std::to_string(++number));

@@ -41,11 +41,11 @@ void utf16_decoder::take(std::string_view bytes, std::string& text) {
       continue;
     }
     const unsigned first = *std::exchange(first_, std::nullopt);
-    take_unit(order_ == byte_order::little ? first | static_cast<unsigned>(byte) << 8 : first << 8 | byte, text);
+    on_unit(order_ == byte_order::little ? first | static_cast<unsigned>(byte) << 8 : first << 8 | byte, text);
   }
 }
 
-void utf16_decoder::take_unit(unsigned unit, std::string& text) {
+void utf16_decoder::on_unit(unsigned unit, std::string& text) {
   const bool is_low = unit >= 0xdc00 && unit < 0xe000;
   const auto high = std::exchange(high_, 0);
   if (high != 0 && is_low) return append_utf8(0x10000 + ((high - 0xd800) << 10) + (unit - 0xdc00), text);

@@ -27,7 +27,7 @@ class utf16_decoder {
   void end(std::string& text);
 
  private:
-  void take_unit(unsigned unit, std::string& text);
+  void on_unit(unsigned unit, std::string& text);
 
   byte_order order_;
   std::optional<unsigned char> first_;  // of a unit whose second byte is missing

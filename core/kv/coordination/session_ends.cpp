@@ -107,7 +107,7 @@ void session_manager::release_locks(std::uint64_t session, instant now) {
   silent_.erase(session);
 }
 
-void session_manager::take_slice(instant now) {
+void session_manager::run_slice(instant now) {
   const auto [session, is_silent] = *ending_.begin();
   ending_.erase(session);
   // It may have been renewed or extended meanwhile.

@@ -74,7 +74,7 @@ void session_manager::evaluate(const partition_request& request, instant now) {
       request.op);
 }
 
-void session_manager::take_applied(proposal_number proposal) {
+void session_manager::on_applied(proposal_number proposal) {
   for (; !changed_.empty() && changed_.front().first <= proposal; changed_.pop_front()) {
     const auto found = under_way_.find(changed_.front().second);
     if (found != under_way_.end() && found->second <= proposal) under_way_.erase(found);

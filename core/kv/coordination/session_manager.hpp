@@ -77,13 +77,13 @@ class session_manager {
   bool is_of_session(const std::string& key, timestamp modified) const;
 
   // The entry of this proposal is applied.
-  void take_applied(proposal_number proposal);
+  void on_applied(proposal_number proposal);
   // To be called a few times a second. `now_ms`: Unix time by the partition's clock.
   void sweep(std::uint64_t now_ms, instant now);
   // A large session ends in slices: its keys are read before the entry that deletes them, and its locks are released
   // afterwards.
   bool has_slice() const { return !ending_.empty(); }
-  void take_slice(instant now);
+  void run_slice(instant now);
   // The client disconnected or lost the right to an answer.
   void forget(std::uint64_t origin);
 

@@ -39,7 +39,7 @@ class ephemeral_space final : public key_space {
 
   // For the next leadership of this node, which goes on with all keys. None are left here.
   std::unique_ptr<ephemeral_store> hand_on() { return std::exchange(store_, std::make_unique<ephemeral_store>(budget_)); }
-  void take_over(std::unique_ptr<ephemeral_store> keys) { store_ = std::move(keys); }
+  void go_on_with(std::unique_ptr<ephemeral_store> keys) { store_ = std::move(keys); }
 
  private:
   partition_id id_;

@@ -20,7 +20,7 @@ history_hold::history_hold(duration held_for) : held_for_(held_for), part_(std::
   clear();
 }
 
-void history_hold::take_rules(const std::vector<routing::history_rule>& rules) {
+void history_hold::on_rules(const std::vector<routing::history_rule>& rules) {
   const auto has_same_prefix = [](const auto& known, const auto& rule) { return known.prefix == rule.prefix; };
   if (std::equal(rules_.begin() + 1, rules_.end(), rules.begin(), rules.end(), has_same_prefix)) return;
   rules_.resize(1);

@@ -36,10 +36,10 @@ class history_hold {
   explicit history_hold(duration held_for = held_for_default);
 
   // The time of the next calls. Never falls.
-  void take_time(instant now) { now_ = now; }
+  void on_time(instant now) { now_ = now; }
 
   // If the prefixes have changed, the moments that are held already count for all rules.
-  void take_rules(const std::vector<routing::history_rule>& rules);
+  void on_rules(const std::vector<routing::history_rule>& rules);
 
   // Keeps the state of these keys at this Unix time readable for `held_for`.
   void hold(std::uint64_t from_ms, const read_keys& keys = {});

@@ -10,7 +10,7 @@ constexpr std::uint64_t first_mode_record = 1;
 // Only requests of format level 6 set the fields that it adds, and it is written only if one of them is set.
 constexpr std::uint64_t extended_mode_record = 2;
 
-void take_standby_step(mode_record& record, const standby_order& order, std::uint64_t client) {
+void apply_standby_step(mode_record& record, const standby_order& order, std::uint64_t client) {
   auto& standby = record.standby;
   switch (order.step) {
     case standby_step::none:
@@ -110,7 +110,7 @@ mode_record changed_by(mode_record record, const mode_request& asked, std::uint6
     record.guest = has_guest(record.mode) ? client : 0;
     record.standby = {};
   }
-  take_standby_step(record, asked.standby, client);
+  apply_standby_step(record, asked.standby, client);
   if (asked.saved_until > record.backups.saved_until) record.backups = {asked.saved_until, record.backups.saved_until};
   if (asked.verified && asked.verified->of >= record.verified.of && asked.verified->of <= record.verification)
     record.verified = *asked.verified;

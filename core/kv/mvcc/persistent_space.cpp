@@ -35,12 +35,12 @@ persistent_space::loaded_key persistent_space::load(const std::string& key, std:
   if (!stored) return {.missed = std::move(attempt.missed)};
   const auto read_bytes = stored->held_bytes();
   stored->omit_above(value_bytes_max);
-  take_loaded(key, *stored);
+  on_loaded(key, *stored);
   const auto skipped_bytes = read_bytes - stored->held_bytes();
   return {std::move(*stored), skipped_bytes};
 }
 
-void persistent_space::take_loaded(const std::string& key, bounded_version newest) {
+void persistent_space::on_loaded(const std::string& key, bounded_version newest) {
   ++cache_misses_;
   ++loaded_;
   cache_->put(owner_, key, std::move(newest));

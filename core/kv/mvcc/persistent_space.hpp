@@ -36,7 +36,7 @@ class persistent_space final : public key_space {
   // Brings the key's applied version into the cache, unless that would wait for the disk.
   loaded_key load(const std::string& key, std::uint32_t value_bytes_max);
   // Requires that this is the key's applied version.
-  void take_loaded(const std::string& key, bounded_version newest);
+  void on_loaded(const std::string& key, bounded_version newest);
 
   result<written_version> written(const std::string& key, std::uint32_t value_bytes_max) override;
   void write(const std::string& key, version newest, proposal_number proposal, std::uint64_t judged_ms) override;

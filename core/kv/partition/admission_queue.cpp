@@ -27,7 +27,7 @@ void admission_queue::admit(host& log, partition_id partition, std::span<partiti
   for (std::size_t at = 0; at < requests.size();) {
     auto end = at;
     const bool is_serving = log.is_serving(partition);
-    while (end < requests.size() && passes(requests[end].cost->kind, is_serving)) ++end;
+    while (end < requests.size() && passes(partition, requests[end], is_serving)) ++end;
     const auto began = log.clock();
     if (end != at) {
       const auto done = log.evaluate(partition, requests.subspan(at, end - at));
@@ -47,7 +47,11 @@ void admission_queue::admit(host& log, partition_id partition, std::span<partiti
   }
 }
 
-bool admission_queue::passes(cost_class kind, bool is_serving) {
+bool admission_queue::passes(partition_id partition, partition_request& request, bool is_serving) {
+  auto& kind = request.cost->kind;
+  if (const auto* step = std::get_if<participant_request>(&request.op))
+    if (const auto earlier = transactions_.find({partition, step->id}); earlier != transactions_.end())
+      kind = earlier->second.first;
   return kind == cost_class::small ||
          (kind == cost_class::read && is_serving && !are_reads_paused_ && lane_of(kind).requests.empty());
 }
@@ -86,7 +90,17 @@ void admission_queue::enqueue(host& log, waiting one) {
   one.bytes = request_bytes + (bytes > small_bytes_max ? 0 : bytes);
   if (bytes <= small_bytes_max) one.held.reset();
   waiting_bytes_ += one.bytes;
-  lane_of(one.request.cost->kind).requests.push_back(std::move(one));
+  const auto kind = one.request.cost->kind;
+  if (const auto* step = std::get_if<participant_request>(&one.request.op))
+    ++transactions_.try_emplace({one.partition, step->id}, kind, 0).first->second.second;
+  lane_of(kind).requests.push_back(std::move(one));
+}
+
+void admission_queue::note_left(const waiting& one) {
+  waiting_bytes_ -= one.bytes;
+  const auto* step = std::get_if<participant_request>(&one.request.op);
+  if (step != nullptr && --transactions_.at({one.partition, step->id}).second == 0)
+    transactions_.erase({one.partition, step->id});
 }
 
 // What a manager has asked ends with its leadership, and has no deadline here.
@@ -123,7 +137,7 @@ bool admission_queue::take_next(host& log, instant now) {
     if (!is_stale && !may_go(log, found->partition, found->request, now)) continue;
     auto one = std::move(*found);
     all.erase(found);
-    waiting_bytes_ -= one.bytes;
+    note_left(one);
     if (!is_stale) evaluate(log, one.partition, one.request, now);
     return true;
   }
@@ -132,7 +146,7 @@ bool admission_queue::take_next(host& log, instant now) {
 
 std::optional<duration> admission_queue::go_on(host& log, instant now) {
   for (auto& [all, served] : lanes_)
-    for (; !all.empty() && refuse_if_stale(log, all.front(), now); all.pop_front()) waiting_bytes_ -= all.front().bytes;
+    for (; !all.empty() && refuse_if_stale(log, all.front(), now); all.pop_front()) note_left(all.front());
   for (bool has_worked = false; are_reads_paused_ || size() != 0 || log.has_slice(); has_worked = true) {
     // The logs that have waited for the same budget meanwhile come first.
     if (const auto pause = budget_->pause_at(log.clock()); pause != duration{})
@@ -148,7 +162,7 @@ void admission_queue::forget(std::vector<std::uint64_t> origins) {
   for (auto& [all, served] : lanes_)
     std::erase_if(all, [&](const waiting& one) {
       const bool is_gone = std::ranges::binary_search(origins, one.request.origin);
-      if (is_gone) waiting_bytes_ -= one.bytes;
+      if (is_gone) note_left(one);
       return is_gone;
     });
 }

@@ -5,6 +5,7 @@
 //   - Scans and bulk requests spend a budget of time. Among the classes that wait, the one that has had the least is next.
 //   - Long work counts as a scan. Its slices are taken before anything else that waits, because its partition is paused.
 //   - Bulk requests also spend a budget of bytes: each one in the log delays all later writes, and the store may lag.
+//   - The requests of one transaction stay in their order, so a release never passes the read that takes its locks.
 //   - A request that waits is refused shortly before its deadline, and when the leadership that it came to ends.
 #pragma once
 
@@ -13,9 +14,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "core/kv/partition/partition_core.hpp"
@@ -87,11 +90,13 @@ class admission_queue {
   };
 
   lane& lane_of(cost_class kind) { return lanes_[static_cast<std::size_t>(kind)]; }
-  bool passes(cost_class kind, bool is_serving);
+  // Gives a request the class in which its transaction waits.
+  bool passes(partition_id partition, partition_request& request, bool is_serving);
   bool may_go(host& log, partition_id partition, const partition_request& request, instant now) const;
   void evaluate(host& log, partition_id partition, partition_request& request, instant now);
   void charge(lane& to, instant began, instant ended);
   void enqueue(host& log, waiting one);
+  void note_left(const waiting& one);
   // Returns true if the request has been refused.
   static bool refuse_if_stale(host& log, const waiting& one, instant now);
   // Takes one slice, or evaluates or refuses one request. Returns false if nothing may go on.
@@ -99,6 +104,7 @@ class admission_queue {
 
   std::shared_ptr<time_budget> budget_;
   std::array<lane, static_cast<std::size_t>(cost_class::small)> lanes_;
+  std::map<std::pair<partition_id, txn::transaction_id>, std::pair<cost_class, std::size_t>> transactions_;  // that wait
   duration last_served_{};  // of the lane that was served last, before that
   std::size_t waiting_bytes_ = 0;
   bool are_reads_paused_ = false;

@@ -89,7 +89,7 @@ partition_core::due_requests partition_core::take_fetched(std::uint64_t number, 
 
 void partition_core::begin_step(instant now) {
   context_.time.now = now;
-  contents_.held.take_time(now);
+  contents_.held.on_time(now);
 }
 
 void partition_core::end_step(instant now) {
@@ -131,7 +131,7 @@ void partition_core::on_slice(timestamp stamp, instant now) {
       evaluate(unfinished, now);
     }
   } else if (services_.sessions.has_slice()) {
-    services_.sessions.take_slice(now);
+    services_.sessions.run_slice(now);
   }
   if (!serving_.is_unfinished()) services_.etcd_keys->forget_slices();
   resume(now);

@@ -93,7 +93,7 @@ participant::ephemeral_promises participant::ephemeral_promises_to_hand_on() con
   return promises;
 }
 
-void participant::take_over(ephemeral_promises promises) {
+void participant::go_on_with(ephemeral_promises promises) {
   promised_ephemeral_writes_ = std::move(promises.writes);
   ephemeral_locks_taken_over_ = std::move(promises.locks);
 }

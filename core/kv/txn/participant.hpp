@@ -68,7 +68,7 @@ class participant {
   // For the next leadership of this node, if that goes on with the keys. Requires that all proposals are applied.
   ephemeral_promises ephemeral_promises_to_hand_on() const;
   // To be called before begin().
-  void take_over(ephemeral_promises promises);
+  void go_on_with(ephemeral_promises promises);
 
   // --- transactions
   // Evaluates a coordinator's requests, but no questions, which go to the manager. A commit must have passed the request
@@ -77,7 +77,7 @@ class participant {
   // Whether this part of a joint commit can be done at this stamp. Takes its locks, which the commit ends, or a resolution.
   bool can_commit(const participant_request& asked, timestamp stamp, instant now);
   // The entry of this proposal is applied.
-  void take_applied(proposal_number proposal);
+  void on_applied(proposal_number proposal);
   // Decisions that all participants know are removed by the next entry that is written anyway, or by the next sweep.
   void finish_batch(write_batch& batch);
   std::size_t finished_records() const { return finished_records_.size(); }

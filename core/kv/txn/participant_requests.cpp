@@ -415,7 +415,7 @@ void participant::write_ephemeral(const ending& commit) {
   }
 }
 
-void participant::take_applied(proposal_number proposal) {
+void participant::on_applied(proposal_number proposal) {
   const auto found = entries_under_way_.extract(proposal);
   if (found.empty()) return;
   for (const auto& prepared : found.mapped().batch->transactions.prepared) {

@@ -1,7 +1,6 @@
 #include "core/kv/txn/working_set.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include "core/kv/mvcc/lock_record.hpp"
 
@@ -72,7 +71,6 @@ std::vector<intended_write> working_set::written_at(partition_id partition) cons
 
 wanted_keys wanted_by(const transaction_step& step) {
   wanted_keys wanted;
-  std::set<const wanted_key*> written;
   for_each_keyed(step, [&]<class Request>(const Request& request) {
     if (is_of_history(request)) return;
     auto& known = wanted[{request.space, request.key}];
@@ -82,8 +80,8 @@ wanted_keys wanted_by(const transaction_step& step) {
     if constexpr (std::is_same_v<Request, wanted_lock>) use = is_commit(step) ? value_use::none : value_use::ahead;
     // The answer to a lone get has no limit.
     if constexpr (std::is_same_v<Request, get_request>)
-      if (!written.contains(&known) && !std::holds_alternative<get_request>(step)) use = value_use::returned;
-    if constexpr (requires { requires Request::row.is_write; }) written.insert(&known);
+      if (!known.is_written && !std::holds_alternative<get_request>(step)) use = value_use::returned;
+    if constexpr (requires { requires Request::row.is_write; }) known.is_written = true;
     known.use = std::max(known.use, use);
   });
   return wanted;

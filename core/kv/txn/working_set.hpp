@@ -27,6 +27,7 @@ enum class value_use : std::uint8_t {
 struct wanted_key {
   lock_demand lock = lock_demand::none;
   value_use use = value_use::none;
+  bool is_written = false;  // by the operations of the step so far
 };
 using wanted_keys = std::map<key_name, wanted_key>;
 

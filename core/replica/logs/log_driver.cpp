@@ -213,7 +213,7 @@ void log_driver::tell_role(carried& c, instant now) {
 
 std::optional<driver_outputs> log_driver::take(raft_events events, instant now) {
   std::optional<driver_outputs> outputs;
-  if (events.role) take_role(*events.role, now);
+  if (events.role) on_role_change(*events.role, now);
   if (events.handover) outputs = hand_over(*events.handover, now);
   if (events.lease && !is_handing_over_) leadership_.on_lease(*events.lease);
   if (!events.committed.empty()) {
@@ -227,7 +227,7 @@ std::optional<driver_outputs> log_driver::take(raft_events events, instant now) 
   return outputs;
 }
 
-void log_driver::take_confirmed(const raft::leadership_rounds::reads_of& reads) {
+void log_driver::on_confirmed(const raft::leadership_rounds::reads_of& reads) {
   if (!leads_in(reads.led.term)) return;
   for (const auto& read : reads.reads) release_answers(read.read_id, true);
 }
@@ -238,7 +238,7 @@ void log_driver::release_answers(std::uint64_t read_id, bool is_safe) {
     carried_.at(answer.partition).core->on_confirmation(answer, is_safe, pending_.replies);
 }
 
-void log_driver::take_role(const raft::role_change& role, instant now) {
+void log_driver::on_role_change(const raft::role_change& role, instant now) {
   if (role.role == raft::role_kind::leader && leads_in(role.term)) return;
   outgoing_.close_all();
   serves_others_ = false;
@@ -333,7 +333,7 @@ bool log_driver::apply(raft::log_entry& entry, instant now) {
     return true;
   }
   if (is_copy(payload)) {
-    take_copy(entry, now);
+    on_copy(entry, now);
     c->added.push_back({entry.term, entry.index, raft::entry_kind::no_op, {}});
     return true;
   }

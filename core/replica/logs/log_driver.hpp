@@ -158,7 +158,7 @@ class log_driver {
   std::optional<driver_outputs> take(raft_events events, instant now);
   driver_outputs take(snapshot_work work, instant now);
   // Confirms reads that were evaluated before the node was found to lead.
-  void take_confirmed(const raft::leadership_rounds::reads_of& reads);
+  void on_confirmed(const raft::leadership_rounds::reads_of& reads);
   void on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now);
   // Admits again the requests that have waited for this order, or hands Raft the piece of a snapshot that it has read.
   void on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now);
@@ -177,8 +177,8 @@ class log_driver {
   // A partition of the shared log returns to its own, whose voters are then `members`. While it has open transactions, the call
   // has to be repeated.
   driver_outputs begin_to_return(partition_id partition, const raft::configuration& members, timestamp stamp, instant now);
-  // Returns whether the voters may change with these guests. A guest gets an empty entry if it has none in this log yet, and the
-  // call has to be repeated. The entry proves to every voter that the guest has come, when its own log no longer can.
+  // Returns whether the voters may change with these guests. A guest gets an empty entry if it has none in this log yet, and
+  // the call has to be repeated. The entry proves to every voter that the guest has come, when its own log no longer can.
   bool prepare_to_change_voters(const std::vector<partition_id>& guests);
   // Partitions that the shared log waits for, and the epoch in which it has entries of them.
   std::vector<std::pair<partition_id, std::uint64_t>> awaited() const;
@@ -188,7 +188,7 @@ class log_driver {
   // guest that is not here, the call has to be repeated.
   bool leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now, partition_id host = shared_log);
 
-  void take_room(const routing::partition_room& room, bool takes_snapshots, instant now);
+  void on_room(const routing::partition_room& room, bool takes_snapshots, instant now);
 
   // Makes the stores write how far they have applied; does nothing once a partition is damaged.
   void checkpoint();
@@ -233,7 +233,7 @@ class log_driver {
   std::optional<log_place> place_of(carried& c);
   raft::role_change told_role(const carried& c) const;
   void tell_role(carried& c, instant now);
-  void take_role(const raft::role_change& role, instant now);
+  void on_role_change(const raft::role_change& role, instant now);
   void serve_others(instant now);
   void release_answers(std::uint64_t read_id, bool is_safe);
 
@@ -245,7 +245,7 @@ class log_driver {
   bool may_copy_keys(instant now) const;
   void go_on_handing_over(instant now);
   std::optional<std::vector<std::string>> copy_keys() const;
-  void take_copy(const raft::log_entry& entry, instant now);
+  void on_copy(const raft::log_entry& entry, instant now);
   void keep_copied(const raft::log_entry& entry, std::string_view batch);
   void drop_copied();
   void pass_on_handover_keys(carried& c, const raft::role_change& role);
@@ -282,7 +282,7 @@ class log_driver {
   // --- log_driver_snapshots.cpp
   void open_for(const raft::snapshot_order& order, driver_outputs& outputs);
   void read_for(const raft::snapshot_order& order, driver_outputs& outputs);
-  void take_piece(outgoing_snapshots::fetched_piece fetched);
+  void on_piece(outgoing_snapshots::fetched_piece fetched);
   void store_pieces(driver_outputs& outputs, instant now);
   bool store_of_guest(std::string_view bytes, driver_outputs& outputs, instant now);
   void install_own(const raft::snapshot_piece& last, driver_outputs& outputs, instant now);

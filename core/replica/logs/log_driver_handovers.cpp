@@ -121,7 +121,7 @@ std::optional<std::vector<std::string>> log_driver::copy_keys() const {
   return batches;
 }
 
-void log_driver::take_copy(const raft::log_entry& entry, instant now) {
+void log_driver::on_copy(const raft::log_entry& entry, instant now) {
   const auto part = part_of_copy(entry.payload.view());
   const bool is_withdrawal = part.batch.empty();
   if (leads_in(entry.term)) {

@@ -55,7 +55,7 @@ void log_driver::read_for(const raft::snapshot_order& order, driver_outputs& out
     outputs.fetches.emplace_back(settings_.log, std::move(*reading));
 }
 
-void log_driver::take_piece(outgoing_snapshots::fetched_piece fetched) {
+void log_driver::on_piece(outgoing_snapshots::fetched_piece fetched) {
   if (fetched.next) pending_.fetches.emplace_back(settings_.log, std::move(*fetched.next));
   if (fetched.piece) return pending_.inputs.push_back(std::move(*fetched.piece));
   // Another replica may have an undamaged copy. If the source has left this log, the host must fail, or the transfer would
@@ -148,7 +148,7 @@ void log_driver::send_astray_home() {
   }
 }
 
-void log_driver::take_room(const routing::partition_room& room, bool takes_snapshots, instant now) {
+void log_driver::on_room(const routing::partition_room& room, bool takes_snapshots, instant now) {
   for (auto& [partition, c] : carried_) c.core->step(room, now);
   if (incoming_.on_room(takes_snapshots))
     for (auto& [partition, c] : carried_) c.settings.store->drop_staged();

@@ -65,7 +65,7 @@ void log_driver::admit(partition_id partition, std::vector<kv::partition_request
 }
 
 void log_driver::on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now) {
-  if (auto piece = outgoing_.take_fetched(number)) return take_piece(std::move(*piece));
+  if (auto piece = outgoing_.take_fetched(number)) return on_piece(std::move(*piece));
   auto* core = find(partition);
   if (core == nullptr) return;
   auto [requests, held] = core->take_fetched(number, now);

@@ -28,7 +28,8 @@ class log_exit {
   static constexpr duration timeout = std::chrono::milliseconds(100);
 
   // `is_left`: the partition's store says that another log carries it.
-  explicit log_exit(bool is_left = false, duration election_timeout = {}) : is_left_(is_left), awake_for_(4 * election_timeout) {}
+  explicit log_exit(bool is_left = false, duration election_timeout = {})
+      : is_left_(is_left), awake_for_(4 * election_timeout) {}
 
   // Whether the last entry is known to be committed.
   bool is_left() const { return is_left_; }

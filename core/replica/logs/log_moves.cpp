@@ -12,7 +12,7 @@ void log_moves::take(const move_message& message, instant now) {
   std::visit(overloaded{
                  [&](const partition_moved& moved) { on_moved(message, *moved.moving, now); },
                  [&](const epoch_reported& report) { driver_.note_elsewhere(message.partition, report.epoch, now); },
-                 [&](const epoch_proven& proof) { take_proof(proof, now); },
+                 [&](const epoch_proven& proof) { on_proof(proof, now); },
                  // The shared log cannot go on here, so this node must not be elected to lead it.
                  [&](const damage_reported& report) {
                    auto* own = driver_.find(log_);
@@ -22,7 +22,7 @@ void log_moves::take(const move_message& message, instant now) {
              message.body);
 }
 
-void log_moves::take_outputs(driver_outputs& outputs, instant now) {
+void log_moves::on_outputs(driver_outputs& outputs, instant now) {
   // The snapshot may be of another epoch. A guest's own log has to know it, because the logs of its past ask there.
   for (const auto& [partition, index] : outputs.installed)
     if (partition == log_)
@@ -126,7 +126,7 @@ void log_moves::on_moved(const move_message& message, moving_partition& moving, 
   ready_.emplace_back(driver_.carry(std::move(moving), now));
 }
 
-void log_moves::take_proof(const epoch_proven& proof, instant now) {
+void log_moves::on_proof(const epoch_proven& proof, instant now) {
   const auto epoch = driver_.own_epoch();
   if (epoch > proof.epoch) return report_epoch(epoch, proof.host);
   if (epoch == proof.epoch && driver_.find(log_) != nullptr) return go_to_host(now);

@@ -33,7 +33,7 @@ struct carrier_change {
   partition_id log;
 };
 
-// Process driver_outputs as all others, by take_outputs() too.
+// Process driver_outputs as all others, by on_outputs() too.
 using move_output = std::variant<addressed_message, carrier_change, driver_outputs>;
 
 class log_moves {
@@ -44,7 +44,7 @@ class log_moves {
 
   void take(const move_message& message, instant now);
   // Takes the moving partitions out of the driver's outputs, and notes installed snapshots. To be called with all outputs.
-  void take_outputs(driver_outputs& outputs, instant now);
+  void on_outputs(driver_outputs& outputs, instant now);
   // The replicas of this node have changed; `is_held` is by partition. Returns the guests that the node has given up.
   std::vector<moving_partition> take_hosted(std::vector<bool> is_held, instant now);
   // Asks for the partitions that the shared log waits for. To be called regularly.
@@ -68,7 +68,7 @@ class log_moves {
   void go_to_host(instant now);
   void report_epoch(std::uint64_t epoch, partition_id to = shared_log);
   void on_moved(const move_message& message, moving_partition& moving, instant now);
-  void take_proof(const epoch_proven& proof, instant now);
+  void on_proof(const epoch_proven& proof, instant now);
 
   const partition_id log_;
   log_driver& driver_;

@@ -24,7 +24,7 @@ acquaintances::acquaintances(node_id self, std::uint64_t incarnation) : self_(se
   if (incarnation != 0) known_[self] = {incarnation};
 }
 
-void acquaintances::take_map(const partition_map& map) {
+void acquaintances::on_map(const partition_map& map) {
   names_.clear();
   others_.clear();
   for (const auto& m : map.members) {
@@ -90,7 +90,7 @@ void acquaintances::on_known_by(node_id member, bool has_told) {
   look_whether_to_wait();
 }
 
-void acquaintances::take_refused_by(node_id member) {
+void acquaintances::on_refused_by(node_id member) {
   if (others_.contains(member)) refused_by_.insert(member);
 }
 

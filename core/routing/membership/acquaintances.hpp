@@ -32,7 +32,7 @@ class acquaintances {
   // `incarnation`: 0: none.
   acquaintances(node_id self, std::uint64_t incarnation);
 
-  void take_map(const partition_map& map);
+  void on_map(const partition_map& map);
 
   // Returns the first member whose incarnation differs at `teller`; nullopt: none. Ignores nodes removed by both maps: an
   // earlier release sometimes admitted a node that had lost its data.
@@ -52,7 +52,7 @@ class acquaintances {
   // nothing.
   void on_known_by(node_id member, bool has_told);
   // `member` knows this node by another incarnation.
-  void take_refused_by(node_id member);
+  void on_refused_by(node_id member);
   bool takes_part() const { return !is_waiting_; }
   // Whether too many members refuse this node for it ever to take part.
   bool waits_in_vain() const;

@@ -68,7 +68,9 @@ std::optional<partition_map> with_step(const partition_map& map, const placement
   const auto host = host_of(map, step.partition);
   if (const auto guest = find_unjoined(map, host, wish)) return with_return_of(map, *guest);
   const auto guests = guests_of(map, host);
-  const auto has_joined = [&](partition_id p) { return p.value < wish.leaders.size() && is_in_shared_log(wish.leaders[p.value]); };
+  const auto has_joined = [&](partition_id p) {
+    return p.value < wish.leaders.size() && is_in_shared_log(wish.leaders[p.value]);
+  };
   if (!std::ranges::all_of(guests, has_joined)) return std::nullopt;
   if (!guests.empty()) KAHUNA_SOMETIMES("logs.voters_change_in_place");
   return with_target(map, host, step.replicas);

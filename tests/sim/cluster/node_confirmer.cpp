@@ -55,7 +55,7 @@ void node::ask(node_id peer, raft::leadership_question question) {
     const auto said = there.takes_part() ? there.replica_states_.answer(question) : raft::replica_states().answer(question);
     there.send_to_node(from, [by = there.id(), asked_in, answer = said](node& asking) {
       if (asking.life_ != asked_in) return;
-      asking.rounds_->take_answer(by, answer);
+      asking.rounds_->on_answer(by, answer);
       asking.settle_rounds();
     });
   });

@@ -41,7 +41,7 @@ void node::begin_meetings() {
   met_.clear();
   contradicting_.clear();
   known_ = std::make_unique<routing::acquaintances>(id(), incarnation_of(id(), directories_));
-  known_->take_map(*remembered_);
+  known_->on_map(*remembered_);
   std::vector<routing::acquaintance> noted;
   for (const auto& [member, one] : noted_) noted.push_back(one);
   known_->learn(no_node, noted);
@@ -123,7 +123,7 @@ void node::take_contradiction(const node& by) {
     throw violation("nodes " + std::to_string(id().value) + " and " + std::to_string(by.id().value) +
                     " know a member by different directories, so a healthy one would end");
   if (!takes_part() && by.known_->find_contradiction(id(), known_->all()) == id()) {
-    known_->take_refused_by(by.id());
+    known_->on_refused_by(by.id());
     if (!known_->waits_in_vain()) return;
     return post(0, [this] {
       KAHUNA_SOMETIMES("members.founder_without_its_data_ends");

@@ -58,7 +58,7 @@ void node::open_replicas() {
 }
 
 void node::take_map(map_pointer map) {
-  known_->take_map(*map);
+  known_->on_map(*map);
   post(board_.w.draw(1, 200), [this, map] {
     if (hosting_->take_map(*map)) remembered_ = map;
     compare_with_map();
@@ -107,7 +107,7 @@ void node::take_recorded(partition_id partition, bool is_hosted) {
     if (!is_hosted) KAHUNA_SOMETIMES("died.when_a_dropped_replica_was_recorded");
     return;
   }
-  hosting_->take_recorded(partition, is_hosted);
+  hosting_->on_recorded(partition, is_hosted);
   if (is_hosted) {
     KAHUNA_SOMETIMES("replica.made");
     open_replica(partition, kahuna::replica::beginning_of_added(hosting_->map(), id(), partition));

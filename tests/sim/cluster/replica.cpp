@@ -334,7 +334,7 @@ void replica::take_room(const routing::partition_room& room, bool takes_snapshot
   room_ = room;
   takes_snapshots_ = takes_snapshots;
   if (room.takes_data) asked_without_room_.clear();
-  driver_->take_room(room, takes_snapshots, host_.steady_now());
+  driver_->on_room(room, takes_snapshots, host_.steady_now());
   check_partition();
 }
 
@@ -417,7 +417,7 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
   }
   for (const auto& [partition, index] : outputs.installed) note_installed(partition, index);
   if (!outputs.installed.empty() || !outputs.moving.empty()) {
-    moves_->take_outputs(outputs, host_.steady_now());
+    moves_->on_outputs(outputs, host_.steady_now());
     deliver_moves();
   }
   if (world_.options.has_members())
@@ -441,7 +441,7 @@ void replica::reply(kv::partition_reply reply) {
 void replica::take_judged(raft::leadership_rounds::reads_of reads, bool is_confirmed) {
   send(to_partition_, [this, reads = std::move(reads), is_confirmed] {
     if (is_confirmed) {
-      driver_->take_confirmed(reads);
+      driver_->on_confirmed(reads);
       check_partition();
     } else if (driver_->leads_in(reads.led.term)) {
       send(to_raft_, [this, reads] {

@@ -74,7 +74,11 @@ CAF_TEST(replacing a follower changes no term and aborts no transaction) {
   for (int i = 0; i < 100; ++i) CAF_REQUIRE(open->set(set_of(key_of(i), "after")).has_value());
 
   const auto added = nodes.add_node();
-  const std::vector<std::string> command{"--timeout", "60000", "cluster", "replace", nodes.node_name(replaced),
+  const std::vector<std::string> command{"--timeout",
+                                         "60000",
+                                         "cluster",
+                                         "replace",
+                                         nodes.node_name(replaced),
                                          nodes.node_name(added) + "=" + nodes.endpoint(added)};
   CAF_REQUIRE_EQUAL(nodes.run_cli(leader, command).status, 0);
   nodes.start(added);

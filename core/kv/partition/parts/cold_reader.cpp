@@ -205,7 +205,7 @@ std::optional<error> cold_reader::read_in_background(background_work kind, const
 cold_requests::order cold_reader::take_fetched(std::uint64_t number) {
   auto ended = requests_.take(number);
   for (const auto& [key, fetched] : std::exchange(ended.keys, {}))
-    if (fetched != nullptr && fetched->is_known) contents_.persistent.take_loaded(key, fetched->found);
+    if (fetched != nullptr && fetched->is_known) contents_.persistent.on_loaded(key, fetched->found);
   for (auto& request : ended.requests) {
     context_.memory.let_go(bytes_while_waiting(request));
     // A follower has applied more entries meanwhile, and asks its leader again.

@@ -75,9 +75,9 @@ void ephemeral_keeper::go_on_with(std::unique_ptr<ephemeral_state> handed) {
   KAHUNA_CHECK(serving_.is_leader() && !services_.has_begun(), context_.id);
   context_.time.clock.observe(handed->last_stamp);
   from_ = handed->from;
-  keys_.take_over(std::move(handed->keys));
+  keys_.go_on_with(std::move(handed->keys));
   window_ = std::move(handed->answered);
-  services_.transactions.take_over(std::move(handed->promises));
+  services_.transactions.go_on_with(std::move(handed->promises));
 }
 
 std::optional<std::vector<write_batch>> ephemeral_keeper::copy(std::size_t bytes_max) const {

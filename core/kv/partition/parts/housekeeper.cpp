@@ -33,7 +33,7 @@ housekeeper::housekeeper(partition_context& context, partition_contents& content
 void housekeeper::on_setting(const routing::history_setting& setting) {
   const auto in_force = routing::with_internal_rules(setting, context_.store.level());
   history_.limit(in_force);
-  contents_.held.take_rules(in_force.rules);
+  contents_.held.on_rules(in_force.rules);
   services_.etcd_keys->limit_history(limits_by(setting, context_.options.history).age_ms_max);
   if (!serving_.fault() && !contents_.is_storing_ahead()) context_.store.erase_old_changes();
 }

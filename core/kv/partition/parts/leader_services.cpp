@@ -51,9 +51,9 @@ void leader_services::finish_batch(write_batch& batch) {
 }
 
 void leader_services::on_proposal_applied(proposal_number proposal) {
-  transactions.take_applied(proposal);
-  sessions.take_applied(proposal);
-  etcd_keys->take_applied(proposal);
+  transactions.on_applied(proposal);
+  sessions.on_applied(proposal);
+  etcd_keys->on_applied(proposal);
 }
 
 void leader_services::sweep(instant now) {

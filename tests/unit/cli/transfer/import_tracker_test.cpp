@@ -134,7 +134,7 @@ CAF_TEST(lines in progress are limited in number and bytes) {
 
 CAF_TEST(a line that has expired before it is sent counts as done) {
   const auto a = add(1, "a");
-  ledger.take_expired(a);
+  ledger.note_expired(a);
   CAF_CHECK_EQUAL(ledger.expired_count(), 1u);
   CAF_CHECK_EQUAL(ledger.go_on_line(2), 2u);
   CAF_CHECK(!ledger.is_at_work());

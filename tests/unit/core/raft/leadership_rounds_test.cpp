@@ -62,7 +62,7 @@ struct asking_node {
 
   // Answers the last question.
   void hear(node_id peer, std::vector<partition_id> unconfirmed = {}) {
-    rounds.take_answer(peer, {numbers.at(peer), std::move(unconfirmed)});
+    rounds.on_answer(peer, {numbers.at(peer), std::move(unconfirmed)});
   }
 
   static void tell(replica_states& to, partition_id partition, std::uint64_t term, configuration members) {
@@ -117,14 +117,14 @@ CAF_TEST(answers that are late or doubled confirm nothing) {
   CAF_CHECK_EQUAL(node.does(), "0: 1; ");
   node.read(p0, 5, 2);
   CAF_CHECK_EQUAL(node.does(), "2? 0@5; ");
-  node.rounds.take_answer(n2, {first, {}});
+  node.rounds.on_answer(n2, {first, {}});
   CAF_CHECK_EQUAL(node.does(), "");
   // After a reconnection answers to earlier questions are ignored.
   node.rounds.on_peer(n2, false);
   node.rounds.on_peer(n2, true);
   const auto before = node.numbers.at(n2);
   CAF_CHECK_EQUAL(node.does(), "2? 0@5; ");
-  node.rounds.take_answer(n2, {before, {}});
+  node.rounds.on_answer(n2, {before, {}});
   CAF_CHECK_EQUAL(node.does(), "");
   node.hear(n2);
   CAF_CHECK_EQUAL(node.does(), "0: 2; ");

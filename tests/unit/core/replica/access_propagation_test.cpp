@@ -23,7 +23,7 @@ CAF_TEST_FIXTURE_SCOPE(access_spread_tests, fixture)
 
 CAF_TEST(the answer waits for all nodes that are reached) {
   spread.wait_for(7, 5, now);
-  spread.take_own(5);
+  spread.on_own(5);
   spread.hear(n2, 5, now);
   spread.hear(n3, 4, now);
   CAF_CHECK(spread.take_settled(others, others, now).empty());
@@ -44,7 +44,7 @@ CAF_TEST(the answer waits also for this node itself) {
 
 CAF_TEST(a node that is not reached is not waited for and is named) {
   spread.wait_for(7, 5, now);
-  spread.take_own(5);
+  spread.on_own(5);
   spread.hear(n2, 5, now);
   const auto settled = spread.take_settled(others, {n2}, now);
   CAF_REQUIRE_EQUAL(settled.size(), 1u);
@@ -53,7 +53,7 @@ CAF_TEST(a node that is not reached is not waited for and is named) {
 
 CAF_TEST(the answer waits for a second at most) {
   spread.wait_for(7, 5, now);
-  spread.take_own(5);
+  spread.on_own(5);
   spread.hear(n2, 5, now);
   CAF_CHECK(spread.take_settled(others, others, now + std::chrono::milliseconds(999)).empty());
   const auto settled = spread.take_settled(others, others, now + std::chrono::seconds(1));
@@ -62,7 +62,7 @@ CAF_TEST(the answer waits for a second at most) {
 }
 
 CAF_TEST(the version of a node does not count after its connection was lost) {
-  spread.take_own(5);
+  spread.on_own(5);
   spread.hear(n2, 5, now);
   CAF_CHECK(spread.is_followed(5, {n2}));
   spread.lose(n2);
@@ -70,7 +70,7 @@ CAF_TEST(the version of a node does not count after its connection was lost) {
 }
 
 CAF_TEST(a node that can not tell its version is not waited for) {
-  spread.take_own(5);
+  spread.on_own(5);
   spread.hear(n2, 5, now);
   spread.hear(n3, 4, now);
   CAF_CHECK(spread.telling(others, now + std::chrono::milliseconds(2999)) == others);

@@ -36,7 +36,8 @@ routing::partition_map with_replacement() {
 
 // Founders of later releases have to agree with these.
 CAF_TEST(the first logs and leaders of a cluster never change) {
-  for (const int nodes : {1, 3}) CAF_CHECK(routing::hosts_of(formed_as_planned(formed(nodes))) == std::vector<partition_id>(16));
+  for (const int nodes : {1, 3})
+    CAF_CHECK(routing::hosts_of(formed_as_planned(formed(nodes))) == std::vector<partition_id>(16));
   const auto map = formed_as_planned(formed(5));
   const founding first(formed(5), true);
   std::set<node_id> leaders;

@@ -70,7 +70,8 @@ struct fixture {
       for (; !link.empty() && bytes_of(link.front()) <= credit; link.pop_front()) {
         credit -= bytes_of(link.front());
         carried += bytes_of(link.front());
-        if (bytes_of(link.front()) == 0 || !std::exchange(loses_next, false)) far().step(raft::receive{{n1, link.front()}}, now);
+        if (bytes_of(link.front()) == 0 || !std::exchange(loses_next, false))
+          far().step(raft::receive{{n1, link.front()}}, now);
       }
       for (; !unstored.empty() && !is_disk_held_up; unstored.pop_front()) store(unstored.front());
       settle();
@@ -88,7 +89,8 @@ struct fixture {
       leader().step(raft::snapshot_opened{order.peer, order.transfer, leader().core().applied_index()}, now);
     } else if (order.wanted == raft::snapshot_order::what::read) {
       const bool is_last = order.number + 1 == state_bytes / piece_bytes;
-      leader().step(raft::snapshot_read{n3, order.transfer, order.number, is_last, shared_bytes(std::string(piece_bytes, 's'))}, now);
+      leader().step(raft::snapshot_read{n3, order.transfer, order.number, is_last, shared_bytes(std::string(piece_bytes, 's'))},
+                    now);
     }
   }
 

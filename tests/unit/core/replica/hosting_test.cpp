@@ -38,7 +38,7 @@ CAF_TEST(a replica is made when it is to become a voter) {
   CAF_CHECK_EQUAL(print(here.compare()), "+0");
   // Until that is recorded nothing else is done or settled.
   CAF_CHECK_EQUAL(print(here.compare()), "");
-  here.take_recorded(partition_id{0}, true);
+  here.on_recorded(partition_id{0}, true);
   CAF_CHECK_EQUAL(print(here.compare()), "=2");
   CAF_CHECK_EQUAL(print(here.compare()), "");
 }
@@ -52,7 +52,7 @@ CAF_TEST(a replica is dropped when its group has agreed and not before) {
   // Assigned again while being dropped, it is created anew.
   here.take_map(map_of(4, {{n2, n3, n4}, {n1, n2, n3}}));
   CAF_CHECK_EQUAL(print(here.compare()), "");
-  here.take_recorded(partition_id{0}, false);
+  here.on_recorded(partition_id{0}, false);
   CAF_CHECK_EQUAL(print(here.compare()), "+0");
 }
 

@@ -251,9 +251,9 @@ CAF_TEST(waiting pieces are dropped when another transfer begins) {
 CAF_TEST(without disk space no snapshot is accepted) {
   const auto all = pieces();
   follower.driver.take({{}, {all.front()}}, now);
-  follower.driver.take_room({}, false, now);
+  follower.driver.on_room({}, false, now);
   CAF_CHECK(follower.driver.take({{}, {all[1]}}, now).inputs.empty());
-  follower.driver.take_room({}, true, now);
+  follower.driver.on_room({}, true, now);
   // Earlier pieces are dropped: the leader starts again.
   CAF_CHECK(follower.driver.take({{}, {all[1]}}, now).inputs.empty());
   CAF_CHECK_EQUAL(follower.driver.take({{}, all}, now).installed.size(), 1u);

@@ -53,7 +53,7 @@ struct fixture {
   std::string collect(partition_id id) {
     auto& from = log(id);
     auto outputs = from.driver.take_ready();
-    from.moves.take_outputs(outputs, now);
+    from.moves.on_outputs(outputs, now);
     from.moves.check_invariants();
     std::string said;
     for (auto& output : from.moves.take_ready())

@@ -732,7 +732,7 @@ CAF_TEST(one read confirms all partitions except one that was released) {
   const auto refused = log.release(p1)->core->take_ready().replies;
   CAF_REQUIRE_EQUAL(refused.size(), 1u);
   CAF_CHECK(refused.front().origin == 2 && std::get<error>(refused.front().response).code == errc::not_leader);
-  log.take_confirmed({{p0, term_id{5}}, reads});
+  log.on_confirmed({{p0, term_id{5}}, reads});
   const auto answered = log.take_ready().replies;
   CAF_REQUIRE_EQUAL(answered.size(), 1u);
   CAF_CHECK(answered.front().origin == 1 && std::holds_alternative<kv::get_response>(answered.front().response));

@@ -18,7 +18,7 @@ partition_map of(std::uint32_t members) {
 
 // One of three members, with its data directory.
 struct founder : acquaintances {
-  founder(node_id number, std::uint64_t incarnation) : acquaintances(number, incarnation), id(number) { take_map(formed()); }
+  founder(node_id number, std::uint64_t incarnation) : acquaintances(number, incarnation), id(number) { on_map(formed()); }
   static partition_map formed() { return of(3); }
   const node_id id;
 };
@@ -26,7 +26,7 @@ struct founder : acquaintances {
 // One that has no data.
 struct new_founder : founder {
   new_founder(node_id number, std::uint64_t incarnation, std::uint32_t members = 3) : founder(number, incarnation) {
-    take_map(of(members));
+    on_map(of(members));
     wait_for_others();
   }
 };
@@ -89,10 +89,10 @@ CAF_TEST(only members that were removed by both maps may be known differently) {
   later.members.erase(later.members.begin());
   later.members.push_back({n4, "n1", "h:1"});
   later.next_node = node_id{5};
-  two.take_map(later);
+  two.on_map(later);
   // Node 3 may be of a cluster formed again.
   CAF_CHECK(!meet(two, three));
-  three.take_map(later);
+  three.on_map(later);
   CAF_CHECK(meet(two, three));
   CAF_CHECK((two.all().front() == acquaintance{n1, 10, true}));
 }
@@ -121,7 +121,7 @@ CAF_TEST(a founder that lost its disk does not vote with members that never met 
   CAF_CHECK(!second.takes_part());
   CAF_CHECK(!second.waits_in_vain());
   CAF_CHECK(!meet(second, two));
-  second.take_refused_by(n2);
+  second.on_refused_by(n2);
   CAF_CHECK(second.waits_in_vain());
   // n1 and n2 know n3 by different directories, neither of which has voted.
   CAF_CHECK(meet(one, two));
@@ -145,7 +145,7 @@ CAF_TEST(only one of two directories of a founder can join the others) {
   for (std::uint32_t early = 0; early < 16; ++early)
     for (std::uint32_t late = 0; late < 16; ++late) {
       std::vector<founder> others;
-      for (std::uint32_t i = 2; i <= all; ++i) others.emplace_back(node_id{i}, 10 * i).take_map(of(all));
+      for (std::uint32_t i = 2; i <= all; ++i) others.emplace_back(node_id{i}, 10 * i).on_map(of(all));
       // They have formed the cluster.
       for (auto& a : others)
         for (auto& b : others)
@@ -181,7 +181,7 @@ namespace {
 // A founder that has lost its disk, and has formed a cluster of so many members again.
 acquaintances formed_again(std::uint32_t members) {
   acquaintances node(n1, 11);
-  node.take_map(of(members));
+  node.on_map(of(members));
   return node;
 }
 

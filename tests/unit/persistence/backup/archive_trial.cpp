@@ -254,7 +254,7 @@ class archive_trial {
     require(chain || !chain.error().message.empty(), "a restore fails without a reason");
     if (!chain) return std::nullopt;
     saved_state state([&](std::size_t number) { return opened(file_of(found, (*chain)[number]).bytes); }, chain->size(), as_of);
-    state.take_users_upto(found.position_of(*chain, as_of));
+    state.note_users_upto(found.position_of(*chain, as_of));
     auto keys = drained([&] { return state.next(); });
     if (!keys) return std::nullopt;
     const auto& last = file_of(found, chain->back());

@@ -634,7 +634,7 @@ CAF_TEST(a position of a former cluster gets the beginning of this one) {
 }
 
 CAF_TEST(an incomplete page keeps the history for the next one) {
-  held.take_time(now);
+  held.on_time(now);
   for (std::size_t i = 0; i <= changes_rows_max; ++i) put("k" + std::to_string(i), "1");
   apply();
   const auto page = ask_for(range_of(watched_kind::prefix, "", timestamp{1}));
@@ -643,8 +643,8 @@ CAF_TEST(an incomplete page keeps the history for the next one) {
 }
 
 CAF_TEST(a watch holds only the rules of its keys) {
-  held.take_time(now);
-  held.take_rules({{.prefix = "a/"}, {.prefix = "b/"}, {.prefix = "c/"}});
+  held.on_time(now);
+  held.on_rules({{.prefix = "a/"}, {.prefix = "b/"}, {.prefix = "c/"}});
   const auto held_under = [&](std::string_view rule) { return held.held_from_ms(false, 0, rule); };
   for (std::size_t i = 0; i <= changes_rows_max; ++i) put("a/" + std::to_string(i), "1");
   apply();
@@ -683,11 +683,11 @@ CAF_TEST(a waiting watch gets a recent position when history is first collected)
 
 CAF_TEST(the history after a position is kept when its watch has moved on or has left) {
   const auto held_from_ms = [&] {
-    held.take_time(now);
+    held.on_time(now);
     return held.held_from_ms();
   };
   const auto watch_from = [&](timestamp after) {
-    held.take_time(now);
+    held.on_time(now);
     auto asked = range_of(watched_kind::prefix, "quiet/", after, 0);
     asked.watch = 7;
     const auto origin = ask_for(asked);
@@ -696,7 +696,7 @@ CAF_TEST(the history after a position is kept when its watch has moved on or has
   };
   put("busy", "1");
   apply();
-  held.take_rules({{.prefix = "other/"}});
+  held.on_rules({{.prefix = "other/"}});
   // An idle partition may give the same watch a position of this age.
   const auto common_ms = wall - 10'000;
   auto position = watch_from({});
@@ -723,7 +723,7 @@ CAF_TEST(a watch whose position is lost holds no history) {
   put("k", "2");
   open_entry(0).batch->collected_below_ms = wall - 15'000;
   apply();
-  held.take_time(now);
+  held.on_time(now);
   auto asked = range_of(watched_kind::prefix, "", lost);
   asked.watch = 7;
   CAF_CHECK(answer(ask_for(asked)).oldest != timestamp{});

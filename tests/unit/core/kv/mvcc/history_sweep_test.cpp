@@ -267,7 +267,7 @@ CAF_TEST(history is held for three minutes from when it was last asked for) {
   history_hold held;
   instant now{std::chrono::hours(1)};
   const auto at = [&](seconds later) {
-    held.take_time(now += later);
+    held.on_time(now += later);
     return held.held_from_ms();
   };
   CAF_CHECK_EQUAL(at(seconds(0)), history_hold::nothing);
@@ -301,9 +301,9 @@ CAF_TEST(a reader holds only the rules of its keys) {
   for (int r = 0; r < 2; ++r)
     for (const auto* key : {"c/a", "c/in/a", "other", "s/a"}) write(key, r, 1000 * (r + 1));
   history_hold held;
-  held.take_rules(rules);
+  held.on_rules(rules);
   held.hold(1500, {range_of_prefix("c/")});
-  held.take_rules(rules);
+  held.on_rules(rules);
   history_sweep sweep(*store, {0, 1});
   sweep.limit({.rules = rules});
   const auto held_from = [&](std::uint64_t lost_below_ms, std::string_view rule) { return held.held_from_ms(false, lost_below_ms, rule); };
@@ -320,7 +320,7 @@ CAF_TEST(a reader holds only the rules of its keys) {
   held.hold(1600);
   CAF_CHECK_EQUAL(held_from(0, "s/"), 1600u);
   // The keys that were read may now belong to any rule.
-  held.take_rules({{"c/a", 0, 1}});
+  held.on_rules({{"c/a", 0, 1}});
   CAF_CHECK_EQUAL(held_from(0, "c/a"), 1400u);
 }
 
@@ -350,7 +350,7 @@ CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
   CAF_CHECK_EQUAL(census.usage().at(0).since_ms, 0u);
 
   history_hold held;
-  held.take_rules(rules_at(9));
+  held.on_rules(rules_at(9));
   held.hold(500);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis"), 500u);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis#cursor:"), history_hold::nothing);

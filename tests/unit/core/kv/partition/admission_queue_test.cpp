@@ -118,6 +118,17 @@ CAF_TEST(small requests and reads pass the scans that wait for time) {
   CAF_CHECK(!pause && queue.size() == 0);
 }
 
+CAF_TEST(the end of a transaction does not pass its waiting request) {
+  const auto step_of = [](std::uint64_t number, auto body) -> operation {
+    return participant_request{{}, txn::transaction_id{{}, 1, number}, {}, {}, 0, std::move(body)};
+  };
+  CAF_CHECK_EQUAL(send({list(), list(), step_of(1, participant_list{}), step_of(1, participant_resolve{}),
+                        step_of(2, participant_resolve{})}),
+                  "125");
+  CAF_CHECK_EQUAL(go_on_after(4ms), "34");
+  CAF_CHECK_EQUAL(send({list(), step_of(1, participant_resolve{})}), "67");
+}
+
 CAF_TEST(reads wait once large answers have used up the time) {
   CAF_CHECK_EQUAL(send({get_of("large"), get_of("large"), get_of("large"), get_of("k"), set_of(1)}), "125");
   CAF_CHECK_EQUAL(go_on_after(4ms), "34");
