@@ -13,7 +13,7 @@ namespace kahuna::cli {
 namespace {
 
 // Joins words that bash has split at : and =.
-std::vector<std::string> joined(const std::vector<std::string>& pieces) {
+std::vector<std::string> whole_words(const std::vector<std::string>& pieces) {
   const auto is_break = [](const std::string& text) {
     return !text.empty() && text.find_first_not_of(":=") == std::string::npos;
   };
@@ -40,7 +40,7 @@ bool is_for_shell(const std::string& word) {
 }  // namespace
 
 std::vector<std::string> argument_completions(const std::vector<std::string>& pieces) {
-  const auto words = joined(pieces);
+  const auto words = whole_words(pieces);
   if (words.empty()) return {};
   const auto options = all_options();
   const auto& partial = words.back();

@@ -16,6 +16,7 @@
 #include <string>
 #include <thread>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/output/output.hpp"
 

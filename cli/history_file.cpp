@@ -9,6 +9,7 @@
 #include <iterator>
 #include <system_error>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/write_all.hpp"
 
 namespace kahuna::cli {

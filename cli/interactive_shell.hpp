@@ -12,6 +12,7 @@
 
 #include "cli/history_file.hpp"
 #include "cli/line_editor.hpp"
+#include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 #include "cli/shell_events.hpp"
 #include "client/shell/language/shell_language.hpp"

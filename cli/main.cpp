@@ -67,17 +67,17 @@ bool is_captured(int descriptor) {
 }
 
 // Of an answer that is a no, where a value was wanted.
-std::string why_no_value(const cli::request& asked, const cli::answer& given) {
-  if (const auto* script = std::get_if<cli::script_answer>(&given.what)) return cli::script_line(script->response);
-  if (given.lock) return cli::escape_text(*given.lock) + " is not free";
-  const auto key = cli::escape_text(given.key.value_or(""));
+std::string why_no_value(const shell::request& asked, const shell::answer& given) {
+  if (const auto* script = std::get_if<shell::script_answer>(&given.what)) return shell::script_line(script->response);
+  if (given.lock) return shell::escape_text(*given.lock) + " is not free";
+  const auto key = shell::escape_text(given.key.value_or(""));
   const auto* added = std::get_if<kv::add_response>(&given.what);
   if (added == nullptr) return key + " is not there";
   const bool has_min = std::get<kv::add_request>(std::get<kv::statement>(asked).what).min.has_value();
   return key + " stays " + std::to_string(added->number) + ", since the sum would be " + (has_min ? "out of range" : "too high");
 }
 
-int run_one_shot(cli::command_runner& runner, cli::session& session, const cli::options& chosen) {
+int run_one_shot(shell::command_runner& runner, cli::session& session, const cli::options& chosen) {
   auto asked = *chosen.one_shot;
   if (chosen.is_value_from_input) {
     auto& statement = std::get<kv::statement>(asked);
@@ -90,16 +90,16 @@ int run_one_shot(cli::command_runner& runner, cli::session& session, const cli::
   }
   if (chosen.is_raw) {
     auto unread = cli::read_script_file(asked, &std::cin);
-    const auto given = unread ? cli::to_answer(asked, std::move(*unread), std::chrono::steady_clock::now()) : runner.run(asked);
-    if (const auto* script = std::get_if<cli::script_answer>(&given.what); script != nullptr && script->is_done() && script->response.is_result_omitted)
+    const auto given = unread ? shell::to_answer(asked, std::move(*unread), std::chrono::steady_clock::now()) : runner.run(asked);
+    if (const auto* script = std::get_if<shell::script_answer>(&given.what); script != nullptr && script->is_done() && script->response.is_result_omitted)
       return complain("the script has committed, but its result was too long to be kept for a retry", had_error);
     // An empty output would be an empty value.
-    if (cli::is_no(given.what))
+    if (shell::is_no(given.what))
       complain(why_no_value(asked, given), had_error);
     else
       session.print(given);
     session.remark(asked, given);
-    if (cli::is_no(given.what)) return chosen.is_checked ? was_no : had_error;
+    if (shell::is_no(given.what)) return chosen.is_checked ? was_no : had_error;
   } else {
     session.set_alone(is_captured(STDOUT_FILENO));
     session.run_request(asked, 1);
@@ -153,13 +153,13 @@ struct transfer_runner {
   }
 };
 
-int run_session(cli::command_runner& runner, cli::session& session, const cli::options& chosen) {
+int run_session(shell::command_runner& runner, cli::session& session, const cli::options& chosen) {
   if (!chosen.commands.empty()) {
     std::size_t number = 0;
     for (const auto& command : chosen.commands)
       if (!session.has_ended()) session.run_line(command, ++number);
   } else if (chosen.at_once > 1) {
-    const auto start = [&](const cli::request& asked, std::function<void(cli::outcome)> done) { runner.start(asked, std::move(done)); };
+    const auto start = [&](const shell::request& asked, std::function<void(shell::outcome)> done) { runner.start(asked, std::move(done)); };
     session.run_lines_at_once(std::cin, start, {.commands_max = chosen.at_once});
   } else {
     session.run_lines(std::cin);
@@ -175,19 +175,19 @@ bool wants_colours() {
   return (refused == nullptr || refused[0] == '\0') && (terminal == nullptr || std::string_view(terminal) != "dumb");
 }
 
-cli::output_style style_for(const cli::options& chosen, int error_descriptor) {
-  cli::output_style style{chosen.format, chosen.one_shot ? cli::list_footer::hidden : cli::list_footer::shown};
-  style.is_for_terminal = chosen.format == cli::output_format::console && is_terminal(STDOUT_FILENO);
+shell::output_style style_for(const cli::options& chosen, int error_descriptor) {
+  shell::output_style style{chosen.format, chosen.one_shot ? shell::list_footer::hidden : shell::list_footer::shown};
+  style.is_for_terminal = chosen.format == shell::output_format::console && is_terminal(STDOUT_FILENO);
   style.is_raw = chosen.is_raw;
   style.is_coloured = style.is_for_terminal && wants_colours();
-  style.are_errors_coloured = chosen.format == cli::output_format::console && is_terminal(error_descriptor) && wants_colours();
+  style.are_errors_coloured = chosen.format == shell::output_format::console && is_terminal(error_descriptor) && wants_colours();
   return style;
 }
 
 // So that a cluster elsewhere is not taken for the one on this machine; "" for that one.
 std::string place_of(const std::string& endpoint) {
   const bool is_here = endpoint.starts_with("127.") || endpoint.starts_with("localhost:") || endpoint.starts_with("[::1]");
-  return is_here ? "" : cli::escape_text(endpoint) + " ";
+  return is_here ? "" : shell::escape_text(endpoint) + " ";
 }
 
 // For whoami: as what nodes take this program. "": anybody.
@@ -197,13 +197,13 @@ std::string self_of(const cli::options& chosen) {
   return files && (*files)->self() != nullptr ? (*files)->self()->name : std::string();
 }
 
-cli::runner_context context_of(const cli::options& chosen, cli::shell_events& events) {
+shell::runner_context context_of(const cli::options& chosen, cli::shell_events& events) {
   return {self_of(chosen), chosen.certs, [&events] { return events.is_connected(); }};
 }
 
 // Nothing: it has been said why there is none.
 std::optional<std::string> login_password(const std::string& user) {
-  auto found = client::login_password(cli::escape_text(user));
+  auto found = client::login_password(shell::escape_text(user));
   if (found) return std::move(*found);
   complain(found.error().message, bad_usage);
   return std::nullopt;
@@ -215,8 +215,8 @@ std::string openness_of(client::client& connection) {
   const auto answered = std::make_shared<std::promise<std::string>>();
   auto text = answered->get_future();
   connection.submit_inspection(std::nullopt, [answered](result<client::cluster_overview> overview) {
-    const auto access = overview ? cli::admission_of(*overview) : std::nullopt;
-    answered->set_value(access && access->severity != cli::tone::plain ? access->text : std::string());
+    const auto access = overview ? shell::admission_of(*overview) : std::nullopt;
+    answered->set_value(access && access->severity != shell::tone::plain ? access->text : std::string());
   });
   return text.wait_for(patience) == std::future_status::ready ? text.get() : std::string();
 }
@@ -228,7 +228,7 @@ void let_make_logins(cli::session& session, bool has_commands_in_input) {
     from.ask = [](const std::string& question) { return cli::ask_secretly(question); };
   else if (!has_commands_in_input)
     from.input = &std::cin;
-  session.set_login_maker([from](const cli::access_order& order) { return cli::make_login(order, from); });
+  session.set_login_maker([from](const shell::access_order& order) { return cli::make_login(order, from); });
 }
 
 // What a program runs that kahuna-cli was given reaches the same cluster by kahuna-cli.
@@ -242,30 +242,30 @@ void pass_on(const cli::options& chosen) {
 
 int run_interactive(client::client& connection, cli::shell_events& events, const cli::options& chosen) {
   const auto style = style_for(chosen, STDOUT_FILENO);
-  cli::command_runner runner(connection, tell_progress, context_of(chosen, events));
-  const auto start = [&](const cli::request& asked, std::function<void(cli::outcome)> done) { runner.start(asked, std::move(done)); };
+  shell::command_runner runner(connection, tell_progress, context_of(chosen, events));
+  const auto start = [&](const shell::request& asked, std::function<void(shell::outcome)> done) { runner.start(asked, std::move(done)); };
   std::optional<int> ended_by;
   bool has_failed = false;
   {
     cli::interactive_shell shell(start, [&] { return runner.has_transaction(); }, events, cli::history_file(cli::history_path(std::getenv)),
                                  {style.is_coloured, place_of(chosen.endpoints.front()), chosen.is_paged ? cli::pager_command(std::getenv) : ""});
-    const auto run = [&](const cli::request& asked) {
+    const auto run = [&](const shell::request& asked) {
       auto given = shell.run_request(asked);
       runner.take(asked, given);
       return given;
     };
-    cli::session session(run, style, std::cout, std::cout, chosen.format == cli::output_format::console ? &std::cout : nullptr);
-    session.set_watcher([&](const cli::request& asked, const cli::watch_printer& show) {
-      return runner.watch(asked, show, [&] { return shell.is_watch_stopped() ? cli::watch_wish::stop : cli::watch_wish::go_on; });
+    cli::session session(run, style, std::cout, std::cout, chosen.format == shell::output_format::console ? &std::cout : nullptr);
+    session.set_watcher([&](const shell::request& asked, const shell::watch_printer& show) {
+      return runner.watch(asked, show, [&] { return shell.is_watch_stopped() ? shell::watch_wish::stop : shell::watch_wish::go_on; });
     });
     session.set_policy(chosen.on_error.value_or(cli::error_policy::go_on));
-    if (chosen.format == cli::output_format::console) session.set_pager([&](const std::string& text) { return shell.page(text); });
+    if (chosen.format == shell::output_format::console) session.set_pager([&](const std::string& text) { return shell.page(text); });
     session.set_confirmation([&](const std::string& question) { return shell.confirm(question); });
     const cli::password_sources new_passwords{std::getenv("KAHUNA_NEW_PASSWORD_FILE"), [&](const std::string& question) { return shell.ask_secretly(question); }};
-    session.set_login_maker([new_passwords](const cli::access_order& order) { return cli::make_login(order, new_passwords); });
-    if (chosen.format == cli::output_format::console) {
+    session.set_login_maker([new_passwords](const shell::access_order& order) { return cli::make_login(order, new_passwords); });
+    if (chosen.format == shell::output_format::console) {
       const auto openness = openness_of(connection);
-      std::cout << "connected to " << chosen.endpoints.front() << (openness.empty() ? "" : ", which is " + cli::toned(openness, cli::tone::warning, style.is_coloured)) << "; help lists the commands, Ctrl-D ends" << std::endl;
+      std::cout << "connected to " << chosen.endpoints.front() << (openness.empty() ? "" : ", which is " + shell::toned(openness, shell::tone::warning, style.is_coloured)) << "; help lists the commands, Ctrl-D ends" << std::endl;
     }
     ended_by = shell.run(session);
     has_failed = session.has_failed();
@@ -299,7 +299,7 @@ int main(int argc, char** argv) {
                                          {std::getenv("KAHUNA_CONNECT"), std::getenv("KAHUNA_CERTS"), std::getenv("KAHUNA_USER"), std::getenv("KAHUNA_CHECK"), environ});
   if (const auto* e = std::get_if<cli::usage_error>(&parsed)) return complain(e->message + " (--help tells more)", bad_usage);
   if (const auto* help = std::get_if<cli::help_request>(&parsed)) {
-    std::cout << (help->topic.empty() ? cli::help_text() : cli::help_on(help->topic)) << std::flush;
+    std::cout << (help->topic.empty() ? cli::help_text() : shell::help_on(help->topic)) << std::flush;
     return answered;
   }
   if (std::holds_alternative<cli::version_request>(parsed)) {
@@ -369,17 +369,17 @@ int main(int argc, char** argv) {
     const auto failure = cli::serve_console(std::move(*connection), *chosen.console, self_of(chosen), std::cout);
     return failure ? complain(failure->message, had_error) : answered;
   }
-  cli::command_runner runner(*connection, tell_progress, context_of(chosen, events));
+  shell::command_runner runner(*connection, tell_progress, context_of(chosen, events));
   const cli::ending_signals endings([&] { runner.leave(); });
-  const auto run = [&](const cli::request& asked) { return runner.run(asked); };
+  const auto run = [&](const shell::request& asked) { return runner.run(asked); };
   // One-shot console errors leave standard output to answers, so that `v=$(kahuna-cli --get k)` never holds a complaint.
   const bool is_one_shot = chosen.one_shot.has_value();
-  const bool is_console = chosen.format == cli::output_format::console;
+  const bool is_console = chosen.format == shell::output_format::console;
   auto& error_output = is_one_shot && is_console ? std::cerr : std::cout;
   // Carets go beside the answers, of which there is one line for each command.
   const auto style = style_for(chosen, &error_output == &std::cerr ? STDERR_FILENO : STDOUT_FILENO);
   cli::session session(run, style, std::cout, error_output, is_console ? &std::cerr : nullptr);
-  session.set_watcher([&](const cli::request& asked, const cli::watch_printer& show) {
+  session.set_watcher([&](const shell::request& asked, const shell::watch_printer& show) {
     cli::watch_signals signals;
     return runner.watch(asked, show, [&] { return signals.look(); });
   });

@@ -9,6 +9,7 @@
 
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/command_pipeline.hpp"
+#include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 #include "cli/run/program_command.hpp"
 #include "cli/session.hpp"

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/write_all.hpp"
 

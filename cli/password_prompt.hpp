@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/shell_names.hpp"
 #include "client/internal/password_prompt.hpp"
 #include "client/shell/language/access_language.hpp"
 #include "client/shell/login_maker.hpp"

@@ -4,6 +4,7 @@
 #include <istream>
 #include <optional>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "core/base/errc.hpp"
 

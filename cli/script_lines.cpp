@@ -3,6 +3,7 @@
 #include <sstream>
 #include <variant>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/shell_language.hpp"
 

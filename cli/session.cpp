@@ -298,7 +298,7 @@ void session::flush(const answer& a) {
 void session::judge(const answer& a) {
   if (!a.is_answered() || (is_uncommitted(a.what) && !is_checked_)) has_failed_ = true;
   if (is_no(a.what)) has_no_ = true;
-  if (const auto* status = std::get_if<status_answer>(&a.what); status != nullptr && cli::serves_nothing(status->overview))
+  if (const auto* status = std::get_if<status_answer>(&a.what); status != nullptr && shell::serves_nothing(status->overview))
     serves_nothing_ = true;
 }
 

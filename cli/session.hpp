@@ -13,6 +13,7 @@
 
 #include "cli/command_pipeline.hpp"
 #include "cli/text_input.hpp"
+#include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 #include "cli/password_prompt.hpp"
 #include "client/shell/language/shell_language.hpp"

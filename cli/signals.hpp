@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/watch_command.hpp"
 
 namespace kahuna::cli {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <optional>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/output/output.hpp"
 

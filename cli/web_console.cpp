@@ -57,17 +57,17 @@ std::optional<error> serve_console(client::client connection, const console_comm
   const signal_watch signals({SIGINT, SIGTERM, SIGHUP});
   const auto port = port_of(listening->front().socket);
   const auto key = hexadecimal(security::random_bytes(16));
-  const auto who = std::make_shared<web::common::principal>(web::common::principal{self, std::move(connection)});
+  const auto who = std::make_shared<ports::common::principal>(ports::common::principal{self, std::move(connection)});
   {
-    web::web_system http(workers, silent_log());
-    web::common::front_settings settings;
-    settings.alone = web::common::single_user{who, key};
+    ports::web_system http(workers, silent_log());
+    ports::common::front_settings settings;
+    settings.alone = ports::common::single_user{who, key};
     settings.value_bytes_max = largest_value_bytes;
-    std::vector<std::unique_ptr<web::door>> doors;
+    std::vector<std::unique_ptr<ports::door>> doors;
     doors.push_back(
-        std::make_unique<web::api::api_door>(std::make_shared<web::common::front>(std::move(settings), http.thread())));
-    doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
-    doors.push_back(std::make_unique<web::manual_door>(http.thread(), web::installed_manual()));
+        std::make_unique<ports::api::api_door>(std::make_shared<ports::common::front>(std::move(settings), http.thread())));
+    doors.push_back(std::make_unique<ports::files_door>("console", ports::console_files()));
+    doors.push_back(std::make_unique<ports::manual_door>(http.thread(), ports::installed_manual()));
     http.serve(*listening, {}, std::move(doors));
     output << "the console is at http://127.0.0.1:" << port << "/#key=" << key << "\nCtrl-C ends it" << std::endl;
     wait_for_signal(signals);

@@ -11,4 +11,4 @@ foreach(entry ${ENTRIES})
   string(APPEND entries "    {\"${path}\", {\"${bytes}\", ${size}}},\n")
 endforeach()
 file(WRITE ${OUTPUT} "// Made by cmake/embed_files.cmake.\n#include \"ports/files_door.hpp\"\n\n"
-  "std::vector<kahuna::web::embedded_file> kahuna::web::console_files() {\n  return {\n${entries}  };\n}\n")
+  "std::vector<kahuna::ports::embedded_file> kahuna::ports::console_files() {\n  return {\n${entries}  };\n}\n")

@@ -1,4 +1,4 @@
-// What a node tells etcd's clients by itself, without a request to the cluster (web::etcd::serving_node).
+// What a node tells etcd's clients by itself, without a request to the cluster (ports::etcd::serving_node).
 #pragma once
 
 #include <optional>

@@ -36,7 +36,7 @@ std::vector<std::string> own_names(const config::node_options& options) {
   auto names = options.http_names;
   names.insert(names.end(), {options.http.value_or(options.listen).host, options.listen.host});
   if (options.advertise) names.push_back(options.advertise->host);
-  if (auto name = web::host_name(without_scheme(options.http_advertise))) names.push_back(std::move(*name));
+  if (auto name = ports::host_name(without_scheme(options.http_advertise))) names.push_back(std::move(*name));
   char own[HOST_NAME_MAX + 1] = "";
   if (::gethostname(own, sizeof own - 1) == 0 && own[0] != '\0') names.emplace_back(own);
   return names;
@@ -46,7 +46,7 @@ std::vector<std::string> own_names(const config::node_options& options) {
 bool is_of_member(const actors::shared_addresses& places, const std::string& name) {
   const auto all = places.all();
   return std::any_of(all.begin(), all.end(), [&](const auto& place) {
-    return web::host_name(place.address) == name || web::host_name(without_scheme(place.url)) == name;
+    return ports::host_name(place.address) == name || ports::host_name(without_scheme(place.url)) == name;
   });
 }
 
@@ -60,7 +60,7 @@ std::string own_endpoint(const config::node_options& options) {
   return own.text();
 }
 
-web::redis::node_figures figures_for_redis(std::size_t memory_bytes_max, std::uint64_t evictions) {
+ports::redis::node_figures figures_for_redis(std::size_t memory_bytes_max, std::uint64_t evictions) {
   const auto own = read_own_process();
   const std::chrono::duration<double> uptime = std::chrono::system_clock::now().time_since_epoch() - own.start_time;
   return {.uptime_seconds = static_cast<std::uint64_t>(std::max(uptime.count(), 0.0)),
@@ -73,8 +73,8 @@ web::redis::node_figures figures_for_redis(std::size_t memory_bytes_max, std::ui
 
 }  // namespace
 
-web::common::front_settings running_node::implementation::front_settings() const {
-  web::common::front_settings settings;
+ports::common::front_settings running_node::implementation::front_settings() const {
+  ports::common::front_settings settings;
   settings.cluster.endpoints = {own_endpoint(options)};
   settings.threads = std::max(connection_threads, 1u);
   settings.certs = options.certs;
@@ -83,13 +83,13 @@ web::common::front_settings running_node::implementation::front_settings() const
     const auto note_use = [shared = users.get()](const messages::act_for& who) {
       if (who.shown_by == messages::shown_by::password) shared->note_use(who.user, who.since_ms);
     };
-    return web::common::known_users{users->newest(), is_compared, note_use};
+    return ports::common::known_users{users->newest(), is_compared, note_use};
   };
   settings.is_login_valid = [](const access::access_record& users, const messages::act_for& who) {
     return !actors::why_out(users, actors::identity_of(who));
   };
   settings.places = [places = http_places] {
-    std::vector<web::common::node_place> reached;
+    std::vector<ports::common::node_place> reached;
     for (auto& place : places->all())
       if (!place.url.empty()) reached.push_back({std::move(place.node), std::move(place.url)});
     return reached;
@@ -101,8 +101,8 @@ web::common::front_settings running_node::implementation::front_settings() const
   return settings;
 }
 
-web::etcd::serving_node running_node::implementation::etcd_node() {
-  web::etcd::serving_node self{member.newest.cluster_id, member.self.value, options.etcd_version, config::version};
+ports::etcd::serving_node running_node::implementation::etcd_node() {
+  ports::etcd::serving_node self{member.newest.cluster_id, member.self.value, options.etcd_version, config::version};
   self.partition = routing::partition_of_bucket(member.newest, routing::etcd_prefix).value;
   self.anonymous_user = options.anonymous_user;
   self.own_status = [this] {
@@ -113,7 +113,7 @@ web::etcd::serving_node running_node::implementation::etcd_node() {
     return own;
   };
   self.members = [places = http_places] {
-    std::vector<web::etcd::known_member> all;
+    std::vector<ports::etcd::known_member> all;
     for (const auto& place : places->all()) all.push_back({place.id.value, place.node, place.address, place.url});
     return all;
   };
@@ -141,14 +141,14 @@ std::optional<start_failure> running_node::implementation::open_http() {
   auto settings = front_settings();
   settings.audited = &secured.auditor();
   settings.failed = [monitor = std::make_shared<failure_monitor>(metrics, *http_load, *events)](
-                        const web::failed_request& failed) { monitor->count(failed, persistence::steady_now()); };
-  http = std::make_unique<web::web_system>(
+                        const ports::failed_request& failed) { monitor->count(failed, persistence::steady_now()); };
+  http = std::make_unique<ports::web_system>(
       http_workers, *events, settings.threads,
       std::make_shared<messages::hosting_node>(messages::hosting_node{own_endpoint(options), inbox, dialing_clients_max()}));
-  std::vector<std::shared_ptr<web::common::front>> fronts;
+  std::vector<std::shared_ptr<ports::common::front>> fronts;
   for (std::size_t i = 0; i < settings.threads; ++i) {
     settings.cluster.system = &http->actors(i);
-    fronts.push_back(std::make_shared<web::common::front>(settings, http->thread(i)));
+    fronts.push_back(std::make_shared<ports::common::front>(settings, http->thread(i)));
   }
 
   node_door_sources sources;
@@ -158,7 +158,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   sources.pace = [this] { return pace.reading(); };
   sources.access = access;
   sources.audited = &secured.auditor();
-  std::vector<web::web_system::doors> doors(fronts.size());
+  std::vector<ports::web_system::doors> doors(fronts.size());
   auto state = std::make_unique<node_door>(http->thread(), std::move(sources));
   for (std::size_t i = 1; i < doors.size(); ++i) doors[i].push_back(std::make_unique<node_door>(http->thread(i), *state));
   doors.front().push_back(std::move(state));
@@ -166,15 +166,15 @@ std::optional<start_failure> running_node::implementation::open_http() {
   if (options.http && serves_data(options, *listening)) {
     http_places->heard(member.self, own_http_url(*listening));
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
-    auto original = std::make_unique<web::original::original_door>(fronts.front());
+    auto original = std::make_unique<ports::original::original_door>(fronts.front());
     for (std::size_t i = 1; i < doors.size(); ++i)
-      doors[i].push_back(std::make_unique<web::original::original_door>(fronts[i], *original));
+      doors[i].push_back(std::make_unique<ports::original::original_door>(fronts[i], *original));
     doors.front().push_back(std::move(original));
     for (std::size_t i = 0; i < doors.size(); ++i) {
-      doors[i].push_back(std::make_unique<web::api::api_door>(fronts[i]));
-      doors[i].push_back(std::make_unique<web::etcd::etcd_door>(fronts[i], etcd_node()));
-      doors[i].push_back(std::make_unique<web::files_door>("console", web::console_files()));
-      doors[i].push_back(std::make_unique<web::manual_door>(http->thread(i), web::installed_manual()));
+      doors[i].push_back(std::make_unique<ports::api::api_door>(fronts[i]));
+      doors[i].push_back(std::make_unique<ports::etcd::etcd_door>(fronts[i], etcd_node()));
+      doors[i].push_back(std::make_unique<ports::files_door>("console", ports::console_files()));
+      doors[i].push_back(std::make_unique<ports::manual_door>(http->thread(i), ports::installed_manual()));
     }
     if (!options.anonymous_user.empty())
       events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});
@@ -186,7 +186,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
                     "--http-serves all if that is intended"}});
   }
 
-  web::server_options serving;
+  ports::server_options serving;
   const auto shares = shares_of_open_files(memory.total);
   serving.connections_max = shares.http_max;
   serving.kept_free = shares.kept_free;
@@ -205,10 +205,10 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.is_stranded = [places = http_places] { return places->is_stranded(); };
   serving.is_leaving = [places = http_places] { return places->is_leaving(); };
   serving.count_conversations = [places = http_places](int change) { places->count_conversations(change); };
-  serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
+  serving.served = [load = http_load](const ports::served_call& call) { count_http_load(*load, call); };
   http->serve(*listening, serving, std::move(doors));
   const auto figures = [this] { return figures_for_redis(memory.total, evictions->value()); };
-  if (options.redis) http->serve_also(*redis, web::redis::make_port(fronts, {options.redis_lua, config::version, figures}));
+  if (options.redis) http->serve_also(*redis, ports::redis::make_port(fronts, {options.redis_lua, config::version, figures}));
   return std::nullopt;
 }
 

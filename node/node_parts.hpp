@@ -67,11 +67,11 @@ class node_cache;
 class time_budget;
 }  // namespace kahuna::kv
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 struct front_settings;
 }
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 struct serving_node;
 }
 
@@ -135,8 +135,8 @@ struct running_node::implementation {
   void stay(const std::string& reason);
   void begin_checking_files();
   std::string metrics_text();
-  web::common::front_settings front_settings() const;
-  web::etcd::serving_node etcd_node();
+  ports::common::front_settings front_settings() const;
+  ports::etcd::serving_node etcd_node();
   std::string own_http_url(const std::vector<messages::listener>& listening) const;
   void hand_over();
   void stop_actors();
@@ -204,7 +204,7 @@ struct running_node::implementation {
   std::map<node_id, actors::link_handle> links;           // as known at the start
   std::map<partition_id, actors::hosted_replica> hosted;  // until the replica_host takes them over
   actors::replica_host_handle replica_host;
-  std::unique_ptr<web::web_system> http;
+  std::unique_ptr<ports::web_system> http;
   bool has_warned_of_history = false;
   std::string bound;  // the bound addresses of --listen
 };

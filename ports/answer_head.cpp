@@ -3,7 +3,7 @@
 #include <boost/beast/http/status.hpp>
 #include <chrono>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -73,4 +73,4 @@ std::string http_date(std::int64_t unix_seconds) {
   return text;
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

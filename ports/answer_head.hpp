@@ -7,7 +7,7 @@
 
 #include "ports/request.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct answer_framing {
   enum class body : std::uint8_t {
@@ -33,4 +33,4 @@ std::string http_date(std::int64_t unix_seconds);
 // "Not Found"; empty if the status has no name.
 std::string_view name_of_status(int status);
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

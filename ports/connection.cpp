@@ -9,7 +9,7 @@
 #include "core/base/check.hpp"
 #include "core/base/empty_buffer.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -702,4 +702,4 @@ std::uint32_t connection::wanted_events() const {
   return events | (has_hung_up_ ? none : end | (is_next_waiting_ ? none : more));
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -28,7 +28,7 @@
 #include "ports/request_reader.hpp"
 #include "ports/socket_stream.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct connection_times {
   std::chrono::milliseconds head_max{5'000};  // from its first byte; also for a TLS handshake
@@ -243,4 +243,4 @@ class connection final : private http2_carrier, private conversation_carrier {
   bool is_body_sent_ = false;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

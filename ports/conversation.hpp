@@ -12,7 +12,7 @@
 #include "ports/request.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 // The connection, as a conversation uses it.
 class conversation_carrier {
@@ -60,4 +60,4 @@ class conversation {
 
 using conversation_maker = std::function<std::shared_ptr<conversation>(conversation_carrier&)>;
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

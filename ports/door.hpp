@@ -12,7 +12,7 @@
 #include "ports/request.hpp"
 #include "ports/rpc_exchange.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class door {
  public:
@@ -48,4 +48,4 @@ class door {
   virtual void drain() {}
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

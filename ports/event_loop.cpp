@@ -14,7 +14,7 @@
 #include "core/base/check.hpp"
 #include "core/base/thread_role.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -220,4 +220,4 @@ void event_loop::serve_jobs(job_queue& queue) {
   }
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -19,7 +19,7 @@
 #include "core/base/event_log.hpp"
 #include "ports/executor.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class event_loop final : public executor {
  public:
@@ -102,4 +102,4 @@ class event_loop final : public executor {
   std::vector<std::thread> workers_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -1,6 +1,6 @@
 #include "ports/exchange.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 exchange::~exchange() { asked_.head.wipe("Authorization"); }
 
@@ -10,4 +10,4 @@ void exchange::answer_in_parts(int status, fields head, std::vector<std::string>
   answer(status, std::move(head), std::move(whole));
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -15,7 +15,7 @@
 #include "ports/request.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class exchange {
  public:
@@ -58,4 +58,4 @@ class exchange {
   call_record record_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class executor {
  public:
@@ -56,4 +56,4 @@ class executor {
   virtual void run_for_probe(task job, task done) { run_on_worker(std::move(job), std::move(done)); }
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

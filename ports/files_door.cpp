@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -66,4 +66,4 @@ void files_door::serve(std::shared_ptr<exchange> asking) {
   answer_file(*asking, files_.find(asking->asked().path())->second, page_policy);
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

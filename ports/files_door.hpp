@@ -8,7 +8,7 @@
 
 #include "ports/door.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct embedded_file {
   std::string_view path;  // "index.html" is also served at its folder
@@ -47,4 +47,4 @@ class files_door final : public door {
   std::map<std::string, served_file, std::less<>> files_;  // by path
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

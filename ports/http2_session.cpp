@@ -14,7 +14,7 @@
 #include "core/base/memory_claim.hpp"
 #include "ports/target.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -669,4 +669,4 @@ void http2_session::leave_all() {
   touched_.clear();
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

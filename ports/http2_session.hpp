@@ -23,7 +23,7 @@
 
 struct nghttp2_session;
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class http2_stream;
 
@@ -107,4 +107,4 @@ class http2_session {
   bool is_draining_ = false;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -9,7 +9,7 @@
 
 #include "ports/files_door.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -79,4 +79,4 @@ void manual_door::serve(std::shared_ptr<exchange> asking) {
                });
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -11,7 +11,7 @@
 #include "ports/door.hpp"
 #include "ports/executor.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 // Returns where the packages and the archive have the manual, as seen from this program. The folder need not exist.
 std::filesystem::path installed_manual();
@@ -33,4 +33,4 @@ class manual_door final : public door {
   const std::filesystem::path folder_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -88,4 +88,4 @@ fields preflight_fields(const origin_rules& rules, const request& asked) {
   return head;
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

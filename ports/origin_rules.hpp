@@ -18,7 +18,7 @@
 #include "ports/refusal.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct origin_rules {
   std::vector<std::string> origins{};  // allowed besides the port's own origin: "https://console.example"
@@ -40,4 +40,4 @@ fields preflight_fields(const origin_rules& rules, const request& asked);
 // "n1.example" for "N1.example.:4871"; without brackets. nullopt: neither HOST nor HOST:PORT.
 std::optional<std::string> host_name(std::string_view host);
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class ping_pace {
  public:
@@ -35,4 +35,4 @@ class ping_pace {
   std::size_t sent_bytes_ = 0;  // of messages, since the last answer
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

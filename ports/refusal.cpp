@@ -3,7 +3,7 @@
 #include "core/base/errc.hpp"
 #include "messages/json/answers.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -22,4 +22,4 @@ std::string to_json(const refusal& why) {
   return json::to_line(object) + '\n';
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct refusal {
   int status = 400;
@@ -16,4 +16,4 @@ struct refusal {
 // Returns the error object of docs/reference/http.md, with a newline.
 std::string to_json(const refusal& why);
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -4,7 +4,7 @@
 
 #include "messages/security/secret_bytes.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -37,4 +37,4 @@ std::optional<std::string_view> target::find(std::string_view name) const {
   return found != query.end() ? std::optional<std::string_view>(found->value) : std::nullopt;
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -9,7 +9,7 @@
 
 #include "messages/security/tls_channel.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 // Compares the names of header fields, ignoring the case of ASCII letters.
 bool is_same_name(std::string_view a, std::string_view b);
@@ -79,4 +79,4 @@ struct request {
   const std::string& path() const { return asks_for.path; }
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -10,7 +10,7 @@
 #include "core/base/empty_buffer.hpp"
 #include "ports/target.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace http = boost::beast::http;
 
@@ -245,4 +245,4 @@ request request_reader::take() {
   return taken;
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -15,7 +15,7 @@
 #include "ports/refusal.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class request_reader {
  public:
@@ -82,4 +82,4 @@ class request_reader {
   bool takes_chunks_ = false;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

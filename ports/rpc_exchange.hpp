@@ -18,7 +18,7 @@
 #include "ports/request.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class rpc_exchange {
  public:
@@ -68,4 +68,4 @@ class rpc_exchange {
   call_record record_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

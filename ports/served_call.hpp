@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 // A request or command that was answered with an error. An absent key or a false condition is no error. The views are valid
 // during the report, and only `path` with `is_callers_text` can have bytes that the caller has chosen.
@@ -57,4 +57,4 @@ struct served_call {
   std::optional<failed_request> failed{};
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

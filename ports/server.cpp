@@ -14,7 +14,7 @@
 
 #include "ports/answer_head.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -319,4 +319,4 @@ bool server::is_outdated(const security::web_channel& tls) const {
   return tls.context().own() != options_.certificates->current();
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

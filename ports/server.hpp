@@ -28,7 +28,7 @@
 #include "ports/event_loop.hpp"
 #include "ports/origin_rules.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 struct server_options {
   std::size_t connections_max = 64;
@@ -151,4 +151,4 @@ class server final : private connection_keeper {
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // expires with this, for posted tasks
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -13,7 +13,7 @@
 
 #include "core/base/empty_buffer.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -134,4 +134,4 @@ std::chrono::milliseconds socket_stream::quiet_time() const {
   return std::chrono::milliseconds(info.tcpi_last_data_recv);
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -16,7 +16,7 @@
 
 #include "messages/security/web_channel.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class socket_stream {
  public:
@@ -81,4 +81,4 @@ class socket_stream {
   std::vector<std::function<void()>> callbacks_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

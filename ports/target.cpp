@@ -2,7 +2,7 @@
 
 #include "core/base/text/units.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 namespace {
 
@@ -48,4 +48,4 @@ std::optional<target> read_target(std::string_view written) {
   return read;
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -17,7 +17,7 @@
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 // Lets CAF's loop watch the whole server as one readable descriptor.
 class loop_driver final : public caf::io::network::event_handler {
@@ -158,4 +158,4 @@ void web_system::serve_also(const std::vector<messages::listener>& listening, st
     threads_[i]->run_there([&] { threads_[i]->serving->listen(listening, std::exchange(each.at(i), {})); });
 }
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

@@ -22,7 +22,7 @@ namespace kahuna::messages {
 struct hosting_node;
 }
 
-namespace kahuna::web {
+namespace kahuna::ports {
 
 class web_system {
  public:
@@ -57,4 +57,4 @@ class web_system {
   std::vector<std::unique_ptr<server_thread>> threads_;
 };
 
-}  // namespace kahuna::web
+}  // namespace kahuna::ports

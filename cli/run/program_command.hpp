@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
 
 namespace kahuna::cli {

@@ -18,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 #include "client/shell/key_changes.hpp"
 

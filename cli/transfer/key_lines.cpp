@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"

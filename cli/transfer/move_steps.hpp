@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "client/shell/cluster_mode.hpp"
 #include "persistence/backup/archive.hpp"

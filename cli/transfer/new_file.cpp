@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/write_all.hpp"
 #include "persistence/backup/archive.hpp"

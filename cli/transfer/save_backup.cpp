@@ -177,7 +177,7 @@ class saver {
   }
 
   std::optional<error> read_users(file_head& head) {
-    auto users = cli::read_users(connection_, head, has_logins_);
+    auto users = shell::read_users(connection_, head, has_logins_);
     if (!users) return users.error();
     users_ = std::move(*users);
     return std::nullopt;

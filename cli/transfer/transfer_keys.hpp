@@ -10,6 +10,7 @@
 #include <functional>
 #include <string>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/formats/file_format.hpp"
 #include "client/client.hpp"
 #include "client/shell/language/command_language.hpp"

@@ -11,7 +11,7 @@
 #include "client/shell/language/text_lists.hpp"
 #include "core/routing/history_rules.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -156,4 +156,4 @@ result<bool> follow_settings(client::client& connection, const backup::file_head
   return takes_rules(*overview, saved);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 #include "client/client.hpp"
 #include "persistence/backup/backup_file.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct cluster_description {
   backup::file_head head;   // without a moment; fields for which the user lacks the right are empty
@@ -36,4 +36,4 @@ inline constexpr const char* without_history_rules = "not the rules of history, 
 // Repeats the inspection, which gives up after less than two seconds; busy nodes may need longer.
 result<client::cluster_overview> inspect_patiently(client::client& connection);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -8,7 +8,7 @@
 
 #include "client/internal/answers.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 result<kv::mode_response> change_mode(const mode_channel& connection, const kv::mode_request& asked) {
   auto answer = client::answer_as<kv::mode_response>(connection.send(asked).get());
@@ -38,4 +38,4 @@ result<std::vector<kv::mode_response>> set_mode(const mode_channel& connection, 
   return modes;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

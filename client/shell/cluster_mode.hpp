@@ -9,7 +9,7 @@
 #include "client/client.hpp"
 #include "core/base/time.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // How a command reaches the partitions, and passes the time. A client converts to it; the simulation supplies its own
 // functions.
@@ -33,4 +33,4 @@ result<kv::mode_response> change_mode(const mode_channel& connection, const kv::
 result<std::vector<kv::mode_response>> set_mode(const mode_channel& connection, const kv::mode_request& asked,
                                                 std::uint32_t first = 0);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

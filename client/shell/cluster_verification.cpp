@@ -11,7 +11,7 @@
 #include "client/shell/language/text_lists.hpp"
 #include "core/base/wrong_index.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -183,4 +183,4 @@ outcome verify_cluster(client::client& connection, const std::function<void(cons
   return cluster_verification(connection).run(notice);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -11,7 +11,7 @@
 #include "client/client.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // What the replicas of a partition have reported about one verification. The lists have the names of nodes.
 struct replica_comparison {
@@ -34,4 +34,4 @@ replica_comparison compare_replicas(const client::partition_overview& partition,
 // (a replica differs or is damaged), unavailable (a replica could not be compared).
 outcome verify_cluster(client::client& connection, const std::function<void(const std::string&)>& notice);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -31,7 +31,7 @@
 #include "messages/security/scram.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -459,4 +459,4 @@ answer to_answer(const request& asked, outcome what, std::chrono::steady_clock::
   return {std::get<operator_command>(asked).op_name, std::nullopt, std::move(what), elapsed};
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

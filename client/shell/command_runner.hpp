@@ -15,7 +15,7 @@
 #include "client/shell/watch_command.hpp"
 #include "client/client.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // What commands have to know of the program that runs them.
 struct runner_context {
@@ -98,4 +98,4 @@ bool is_write(const request& asked);
 // An answer to what was asked, for `what` and its time.
 answer to_answer(const request& asked, outcome what, std::chrono::steady_clock::time_point began);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -6,7 +6,7 @@
 #include "core/base/fields.hpp"
 #include "messages/codec/portable_archive.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -100,4 +100,4 @@ std::optional<error> difference_list::for_each(const std::function<void(const ba
   }
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -13,7 +13,7 @@
 
 #include "persistence/backup/difference.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 class spool;
 
@@ -74,4 +74,4 @@ class difference_list {
   transaction_divider divider_;
 };
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

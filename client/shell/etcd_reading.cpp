@@ -10,7 +10,7 @@
 #include "core/routing/hash_slices.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -77,4 +77,4 @@ backup::key_source etcd_records(client::client& connection, const key_selection&
   };
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -11,7 +11,7 @@
 #include "core/api/etcd_state.hpp"
 #include "persistence/backup/difference.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Reads the keys of a range as of a moment, or their changes, page by page.
 class etcd_reading {
@@ -38,4 +38,4 @@ class etcd_reading {
 // Returns the keys as backup::listed_record() does.
 backup::key_source etcd_records(client::client& connection, const key_selection& range, timestamp moment);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

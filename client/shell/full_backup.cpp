@@ -5,7 +5,7 @@
 
 #include "client/internal/answers.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 result<std::unique_ptr<full_backup>> full_backup::begin(client::client& connection, backup::file_head& head, timestamp as_of,
                                                         std::uint32_t page_keys) {
@@ -70,4 +70,4 @@ void full_backup::change_limit(std::uint32_t page_keys) {
   of_etcd_ ? of_etcd_->change_limit(page_keys) : own_->change_limit(page_keys);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -12,7 +12,7 @@
 #include "client/shell/etcd_reading.hpp"
 #include "persistence/backup/backup_file.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 class full_backup {
  public:
@@ -48,4 +48,4 @@ inline key_selection etcd_range(const backup::file_head& head) {
   return {kv::watched_kind::prefix, head.prefix, kv::durability::etcd};
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -22,7 +22,7 @@
 #include "core/routing/partition_map.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -410,4 +410,4 @@ std::string command_that_reverts(const change_plan& plan) {
   return command;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -17,7 +17,7 @@
 #include "core/base/range_set.hpp"
 #include "persistence/backup/difference.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // A key, the keys of a bucket, or those with a prefix.
 struct key_selection {
@@ -107,4 +107,4 @@ error too_busy(const change_plan& plan, const std::string& advice = {});
 // Returns the command that reverts this plan and the earlier ones: "undo by prefix a as of 117669005913030658".
 std::string command_that_reverts(const change_plan& plan);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

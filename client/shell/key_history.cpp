@@ -12,7 +12,7 @@
 #include "client/internal/answers.hpp"
 #include "core/base/refusals.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -221,4 +221,4 @@ outcome read_history(client::client& connection, const kv::history_command& want
   return found;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -5,9 +5,9 @@
 #include "client/shell/language/command_language.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Waits for the answer. `meter` counts the changes as they are read; nullptr: nothing does.
 outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter = nullptr);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

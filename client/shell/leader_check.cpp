@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 leader_check::leader_check(const std::vector<partition_id>& partitions) {
   for (const auto partition : partitions) leaders_.push_back({partition});
@@ -50,4 +50,4 @@ std::string leader_check::take_news(std::chrono::milliseconds now, bool is_conne
          (is_one ? "it has" : "they have") + " one";
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -11,7 +11,7 @@
 
 #include "core/base/ids.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 class leader_check {
  public:
@@ -45,4 +45,4 @@ class leader_check {
   std::chrono::milliseconds connection_changed_at_{0};  // when the first connection was made, or the last one lost
 };
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

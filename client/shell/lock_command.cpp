@@ -8,7 +8,7 @@
 
 #include "client/internal/answers.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -180,4 +180,4 @@ bool ends_with_program(const answer& given) {
   return attached != nullptr && attached->is_set;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

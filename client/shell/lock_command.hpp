@@ -11,7 +11,7 @@
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Owned by a command_runner; one command at a time.
 class lock_runner {
@@ -64,4 +64,4 @@ client::lock_options lock_options_of(const kv::lock_command& what);
 // Whether the answer is about a lock or key that ends with this program.
 bool ends_with_program(const answer& given);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

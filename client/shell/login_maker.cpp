@@ -5,7 +5,7 @@
 
 #include "messages/security/scram.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 result<made_login> login_for(const access_order& order, std::string_view password) {
   if (order.login == new_login::secret) {
@@ -22,4 +22,4 @@ void put_login(access_order& order, const made_login& made) {
   if (auto* set = std::get_if<access::set_login>(&order.what)) set->login = made.checked_by;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -8,7 +8,7 @@
 #include "core/access/access_record.hpp"
 #include "core/base/errc.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct made_login {
   access::verifier checked_by;
@@ -21,4 +21,4 @@ result<made_login> login_for(const access_order& order, std::string_view passwor
 // Adds only the verifier, so nodes never receive the password or secret. Requires an order that needs a login.
 void put_login(access_order& order, const made_login& made);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

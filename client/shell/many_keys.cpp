@@ -11,7 +11,7 @@
 #include "core/redis/folders.hpp"
 #include "core/routing/partition_map.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -196,4 +196,4 @@ void start_delete_many(client::client& connection, const kv::delete_many_command
                            });
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

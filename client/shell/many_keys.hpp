@@ -12,7 +12,7 @@
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Below, `meter` counts the answer while it is built; nullptr: nothing does.
 
@@ -38,4 +38,4 @@ using key_requester = std::function<void(kv::operation, std::function<void(kv::o
 void start_several(key_requester ask, const kv::several_keys_command& wanted, std::size_t at_once,
                    std::function<void(outcome)> done, std::shared_ptr<result_meter> meter = nullptr);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

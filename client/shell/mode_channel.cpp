@@ -6,7 +6,7 @@
 #include "client/internal/answers.hpp"
 #include "client/shell/cluster_mode.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 mode_channel::mode_channel(client::client& connection) : partitions(connection.slices().partitions) {
   send = [&connection](const kv::mode_request& asked) {
@@ -18,4 +18,4 @@ mode_channel::mode_channel(client::client& connection) : partitions(connection.s
   };
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -19,7 +19,7 @@
 #include "client/shell/output/script_report.hpp"
 #include "client/shell/whole_transaction.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -134,7 +134,7 @@ std::optional<errc> command_reply::failure() const {
   return wrong ? std::optional(wrong->code) : std::nullopt;
 }
 
-bool command_reply::is_no() const { return cli::is_no(given.what); }
+bool command_reply::is_no() const { return shell::is_no(given.what); }
 
 json::value command_reply::json() const { return json_of(given, id); }
 
@@ -191,4 +191,4 @@ command_reply run_command(client::client& connection, std::string_view text, con
   return client::wait_for<command_reply>([&](auto done) { submit_command(connection, text, options, std::move(done)); });
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

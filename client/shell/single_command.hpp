@@ -24,7 +24,7 @@
 #include "client/shell/output/output.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct single_command_options {
   std::string self{};  // the client's user; "" on an open cluster
@@ -53,4 +53,4 @@ void submit_command(client::client& connection, std::string_view text, const sin
 // The same, but waits.
 command_reply run_command(client::client& connection, std::string_view text, const single_command_options& options = {});
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -11,7 +11,7 @@
 #include "client/shell/write_all.hpp"
 #include "core/base/check.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -64,4 +64,4 @@ result<std::string> spool::read(std::uint64_t at, std::size_t count) const {
   return bytes;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -12,7 +12,7 @@
 
 #include "core/base/errc.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 class spool {
  public:
@@ -37,4 +37,4 @@ class spool {
   std::string held_;  // what follows the file's bytes
 };
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -5,7 +5,7 @@
 
 #include "core/base/text/moment.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -110,4 +110,4 @@ result<timestamp> promote_standby(const mode_channel& connection, std::chrono::m
           write_date(unix_ms(now->standby.reached)) + " by adding: anyway"};
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -9,7 +9,7 @@
 
 #include "client/shell/cluster_mode.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Takes a step in partition 0, and returns the state after it.
 result<kv::standby_state> take_standby_step(const mode_channel& connection, const kv::standby_order& order);
@@ -25,4 +25,4 @@ result<timestamp> open_standby(const mode_channel& connection);
 // for that. With `anyway`, it opens the cluster itself. Returns the moment whose state the cluster has.
 result<timestamp> promote_standby(const mode_channel& connection, std::chrono::milliseconds wait, bool is_anyway);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

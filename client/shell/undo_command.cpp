@@ -10,7 +10,7 @@
 #include "core/base/text/moment.hpp"
 #include "messages/json/answers.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -187,4 +187,4 @@ void put_plan(json::value& object, const undo_answer& told) {
   object["items"] = std::move(items);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -11,7 +11,7 @@
 #include "client/shell/output/output.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Waits for the answers.
 outcome undo(client::client& connection, const kv::undo_command& wanted, result_meter* meter = nullptr);
@@ -31,4 +31,4 @@ void put_plan(json::value& object, const undo_answer& told);
 std::optional<error> print_lines(std::ostream& out, const change_plan& plan);
 std::optional<error> print_undo(std::ostream& out, answer given, const output_style& style, const json::value& id);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

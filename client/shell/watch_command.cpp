@@ -10,7 +10,7 @@
 #include "client/shell/command_runner.hpp"
 #include "client/shell/leader_check.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -166,4 +166,4 @@ answer run_watch(client::client& connection, const request& asked, const watch_p
   return to_answer(asked, watched_answer{report.changes(), wish == watch_wish::unread}, began);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -13,7 +13,7 @@
 #include "client/shell/output/output.hpp"
 #include "client/watch.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 client::watch_query query_of(const kv::watch_command& wanted);
 
@@ -58,4 +58,4 @@ answer run_watch(client::client& connection, const request& asked, const watch_p
                  const std::function<watch_wish()>& look, const std::function<void(const std::string&)>& tell,
                  const std::function<bool()>& is_connected = nullptr);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -8,7 +8,7 @@
 #include "core/api/script_names.hpp"
 #include "core/base/text/json_escapes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -63,4 +63,4 @@ std::optional<error> count_results(result_meter& meter, const kv::script_step& s
   return std::nullopt;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

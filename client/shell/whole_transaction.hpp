@@ -8,7 +8,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/memory_claim.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 bool has_writes(const std::vector<kv::step_operation>& operations);
 // Whether any branch has a write.
@@ -20,4 +20,4 @@ std::optional<error> count_results(result_meter& meter, const std::vector<kv::st
                                    kv::run_and_commit_response& response);
 std::optional<error> count_results(result_meter& meter, const kv::script_step& script, kv::script_response& response);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <string_view>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns how many bytes the descriptor accepted. If it did not accept all of them, errno has the reason.
 inline std::size_t write_all(int descriptor, std::string_view bytes) {
@@ -19,4 +19,4 @@ inline std::size_t write_all(int descriptor, std::string_view bytes) {
   return written;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

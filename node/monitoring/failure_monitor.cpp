@@ -18,7 +18,7 @@ bool is_name_of_method(std::string_view path) {
 
 }  // namespace
 
-std::string failure_monitor::name_of(const web::failed_request& failed) {
+std::string failure_monitor::name_of(const ports::failed_request& failed) {
   if (failed.is_callers_text && callers_names_.size() < callers_names_max && is_name_of_method(failed.path))
     callers_names_.emplace(failed.path);
   if (failed.path.empty() || (failed.is_callers_text && !callers_names_.contains(failed.path))) return "unknown";
@@ -36,7 +36,7 @@ bool failure_monitor::take_line(series& of, instant now) {
   return true;
 }
 
-void failure_monitor::count(const web::failed_request& failed, instant now) {
+void failure_monitor::count(const ports::failed_request& failed, instant now) {
   load_.count_error();
   std::unique_lock guard(mutex_);
   auto& [labels, found] = *series_.try_emplace({std::string(failed.door), name_of(failed), std::string(failed.reason)}).first;

@@ -32,7 +32,7 @@ class failure_monitor {
   failure_monitor(prometheus_metrics& metrics, actors::shared_load_meter& load, event_log& events)
       : metrics_(metrics), load_(load), events_(events) {}
 
-  void count(const web::failed_request& failed, instant now);
+  void count(const ports::failed_request& failed, instant now);
 
  private:
   struct series {
@@ -40,7 +40,7 @@ class failure_monitor {
     std::optional<instant> logged_at{};
   };
 
-  std::string name_of(const web::failed_request& failed);
+  std::string name_of(const ports::failed_request& failed);
   bool take_line(series& of, instant now);
 
   prometheus_metrics& metrics_;

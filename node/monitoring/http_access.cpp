@@ -24,7 +24,7 @@ struct name_and_secret {
 };
 
 std::optional<name_and_secret> read_basic(std::string_view authorization) {
-  if (!web::is_same_name(authorization.substr(0, scheme.size()), scheme)) return std::nullopt;
+  if (!ports::is_same_name(authorization.substr(0, scheme.size()), scheme)) return std::nullopt;
   auto text = json::from_base64(authorization.substr(scheme.size()));
   if (!text) return std::nullopt;
   std::optional<name_and_secret> given;

@@ -15,7 +15,7 @@
 
 namespace kahuna::node {
 
-using http_principal = web::caller;
+using http_principal = ports::caller;
 
 struct known_users {
   const access::access_record& record;

@@ -13,7 +13,7 @@ instant instant_of(std::chrono::steady_clock::time_point then) {
   return instant(std::chrono::duration_cast<duration>(then.time_since_epoch()));
 }
 
-kv::slow_request slow_request_of(const web::served_call& call, const web::served_call::timing& times, instant now) {
+kv::slow_request slow_request_of(const ports::served_call& call, const ports::served_call::timing& times, instant now) {
   // The ID of a session is a secret.
   const auto path = times.path.starts_with("/v1/sessions/") ? "/v1/sessions/ID" : times.path;
   kv::slow_request slow{std::string(times.method), std::string(path), std::string(times.user), std::string(call.address),
@@ -30,7 +30,7 @@ kv::slow_request slow_request_of(const web::served_call& call, const web::served
 
 }  // namespace
 
-void count_http_load(actors::shared_load_meter& load, const web::served_call& call) {
+void count_http_load(actors::shared_load_meter& load, const ports::served_call& call) {
   // IPv6 sockets show IPv4 addresses as ::ffff:10.0.0.1.
   constexpr std::string_view mapped = "::ffff:";
   auto plain = call;

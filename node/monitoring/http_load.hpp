@@ -6,6 +6,6 @@
 
 namespace kahuna::node {
 
-void count_http_load(actors::shared_load_meter& load, const web::served_call& call);
+void count_http_load(actors::shared_load_meter& load, const ports::served_call& call);
 
 }  // namespace kahuna::node

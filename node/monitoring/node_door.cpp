@@ -79,8 +79,8 @@ struct probe {
 
 reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not say in time where it stands\"}\n"}; }
 
-void tell(web::exchange& asking, reply what) {
-  web::fields head{{"Content-Type", std::string(what.type)}, {"Connection", "close"}};
+void tell(ports::exchange& asking, reply what) {
+  ports::fields head{{"Content-Type", std::string(what.type)}, {"Connection", "close"}};
   if (what.status == 401) head.add("WWW-Authenticate", "Basic realm=\"kahuna\", charset=\"UTF-8\"");
   if (what.status == 200 && is_single_check(asking.asked().path())) what.body = "ok\n";
   asking.answer(what.status, std::move(head), std::move(what.body));
@@ -112,7 +112,7 @@ class node_door::answers {
     return disk.is_hanging ? std::optional(reply{503, text_type, hanging_text(disk) + '\n'}) : std::nullopt;
   }
 
-  reply find(const web::caller& who, std::string_view authorization, std::string_view path, probe asked) {
+  reply find(const ports::caller& who, std::string_view authorization, std::string_view path, probe asked) {
     if (path == "/ready") return answer_probe(asked);
     if (auto verdict = guard_.judge(who, authorization, path); verdict.status != 200)
       return {verdict.status, text_type, std::move(verdict.text) + '\n'};
@@ -152,16 +152,16 @@ class node_door::answers {
   std::atomic<bool> has_passed_probe_{false};
 };
 
-node_door::node_door(web::executor& thread, node_door_sources sources)
+node_door::node_door(ports::executor& thread, node_door_sources sources)
     : thread_(thread), answers_(std::make_shared<answers>(std::move(sources))) {}
 
-bool node_door::takes(const web::request& head) const {
+bool node_door::takes(const ports::request& head) const {
   const auto path = own_path(head.path());
   return (head.method == "GET" || head.method == "HEAD") &&
          (path == "/health" || path == "/ready" || path == "/metrics" || path == "/v1/cluster");
 }
 
-void node_door::serve(std::shared_ptr<web::exchange> asking) {
+void node_door::serve(std::shared_ptr<ports::exchange> asking) {
   if (auto known = answers_->at_once(own_path(asking->asked().path()))) return tell(*asking, std::move(*known));
   const auto& target = asking->asked().asks_for;
   // Copied, since the exchange belongs to the server's thread.
@@ -173,7 +173,7 @@ void node_door::serve(std::shared_ptr<web::exchange> asking) {
         security::wipe(authorization);
         return found;
       },
-      [asking](reply found) { tell(*asking, std::move(found)); }, web::executor::lane::probes);
+      [asking](reply found) { tell(*asking, std::move(found)); }, ports::executor::lane::probes);
 }
 
 }  // namespace kahuna::node

@@ -34,23 +34,23 @@ struct node_door_sources {
   audit* audited = &silent_audit();                        // outlives the door and its workers
 };
 
-class node_door final : public web::door {
+class node_door final : public ports::door {
  public:
-  node_door(web::executor& thread, node_door_sources sources);
+  node_door(ports::executor& thread, node_door_sources sources);
   // For a further thread of the same port.
-  node_door(web::executor& thread, const node_door& first) : thread_(thread), answers_(first.answers_) {}
+  node_door(ports::executor& thread, const node_door& first) : thread_(thread), answers_(first.answers_) {}
 
   std::string_view name() const override { return "node"; }
   bool serves_while_closed() const override { return true; }
-  bool takes(const web::request& head) const override;
-  std::size_t body_bytes_max(const web::request&) const override { return 4096; }
-  bool is_for_any_site(const web::request&) const override { return true; }
-  void serve(std::shared_ptr<web::exchange> asking) override;
+  bool takes(const ports::request& head) const override;
+  std::size_t body_bytes_max(const ports::request&) const override { return 4096; }
+  bool is_for_any_site(const ports::request&) const override { return true; }
+  void serve(std::shared_ptr<ports::exchange> asking) override;
 
  private:
   class answers;
 
-  web::executor& thread_;
+  ports::executor& thread_;
   std::shared_ptr<answers> answers_;  // workers may use it longer than the door exists
 };
 

@@ -235,7 +235,7 @@ void read_backups(std::vector<MetricFamily>& out, const actors::node_status& sta
 void read_history_rules(std::vector<MetricFamily>& out, const routing::partition_map& map, const actors::node_status& status) {
   const auto each = [&](const auto& all, const char* name, const char* help, auto field, double unit = 1) {
     family_builder family(out, name, help, MetricType::Gauge);
-    for (const auto& one : all) family.add(static_cast<double>(one.*field) / unit, {label("prefix", cli::escape_text(one.prefix))});
+    for (const auto& one : all) family.add(static_cast<double>(one.*field) / unit, {label("prefix", shell::escape_text(one.prefix))});
   };
   using routing::history_rule;
   const auto& rules = map.history.rules;

@@ -7,12 +7,12 @@
 #include "client/shell/output/output.hpp"
 #include "ports/api/call.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // Leaves out `op` and `elapsed_ms`. `key`, `lock`: the subject.
-json::value json_of_outcome(cli::outcome what, std::optional<std::string> key = {}, std::optional<std::string> lock = {});
+json::value json_of_outcome(shell::outcome what, std::optional<std::string> key = {}, std::optional<std::string> lock = {});
 
 // Answers with 200, or an error's status.
-void answer_outcome(const call_pointer& call, std::optional<std::string> key, cli::outcome what);
+void answer_outcome(const call_pointer& call, std::optional<std::string> key, shell::outcome what);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

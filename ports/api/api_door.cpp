@@ -6,7 +6,7 @@
 #include "messages/security/secret_bytes.hpp"
 #include "ports/api/routes.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -127,4 +127,4 @@ void api_door::log_in(const std::shared_ptr<exchange>& call) {
   });
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

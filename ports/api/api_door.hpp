@@ -11,7 +11,7 @@
 #include "ports/common/front.hpp"
 #include "ports/door.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 class api_door final : public door {
  public:
@@ -36,4 +36,4 @@ class api_door final : public door {
   const common::front_settings& settings_ = front_->settings();
 };
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -7,7 +7,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -252,4 +252,4 @@ void call::fail(const error& why) {
   with_->answer(status_of(why.code), std::move(head), json::to_line(object_of(why)) + '\n');
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

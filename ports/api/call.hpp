@@ -25,7 +25,7 @@
 #include "ports/common/protocol_forms.hpp"
 #include "ports/exchange.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 using common::object_of;
 using common::status_of;
@@ -144,4 +144,4 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
 
 using call_pointer = std::shared_ptr<call>;
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -9,7 +9,7 @@
 #include "ports/api/answers.hpp"
 #include "ports/api/services.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -26,8 +26,9 @@ void serve_history(const call_pointer& call) {
   wanted.space = call->space();
   if (call->is_refused()) return;
   // Blocks until the answers come, so it needs a worker.
-  call->thread().work([call, wanted, meter = call->meter()] { return cli::read_history(call->cluster(), wanted, meter.get()); },
-                      [call](cli::outcome told) { answer_outcome(call, call->rest(), std::move(told)); });
+  call->thread().work(
+      [call, wanted, meter = call->meter()] { return shell::read_history(call->cluster(), wanted, meter.get()); },
+      [call](shell::outcome told) { answer_outcome(call, call->rest(), std::move(told)); });
 }
 
 void serve_command(const call_pointer& call) {
@@ -35,11 +36,11 @@ void serve_command(const call_pointer& call) {
     call->wrong({errc::invalid_argument,
                  "Kahuna-Request: a repeated command would run twice; find out whether it has run, and send it as a new one"});
   if (call->is_refused()) return;
-  const cli::single_command_options options{
+  const shell::single_command_options options{
       .self = call->user(), .keys_max = keys_of_command_max, .is_read_only = call->flag("read_only"), .meter = call->meter()};
-  const auto answer = [call, is_text = call->accepts("text/plain")](const cli::command_reply& reply) {
+  const auto answer = [call, is_text = call->accepts("text/plain")](const shell::command_reply& reply) {
     // Some commands answer on their own thread.
-    call->thread().post([call, is_text, reply = std::make_shared<const cli::command_reply>(reply)] {
+    call->thread().post([call, is_text, reply = std::make_shared<const shell::command_reply>(reply)] {
       const auto failure = reply->given.failure();
       fields head{{"Content-Type", is_text ? "text/plain; charset=utf-8" : "application/json"}};
       if (failure) common::add_retry_after(head, common::pause_for(*failure));
@@ -52,7 +53,7 @@ void serve_command(const call_pointer& call) {
   };
   const bool is_long = call->asked().body.size() > common::bytes_handled_here;
   const auto run = [call, options, answer, text = std::make_shared<const std::string>(call->with().take_body())] {
-    cli::submit_command(call->cluster(), *text, options, answer);
+    shell::submit_command(call->cluster(), *text, options, answer);
     return true;
   };
   if (is_long) return call->thread().work(run, [](bool) {});
@@ -65,8 +66,8 @@ void serve_status(const call_pointer& call) {
   if (call->is_refused()) return;
   const auto answer = call->here<overview>([call, has_activity](const overview& seen) {
     if (!seen) return call->fail(seen.error());
-    auto object = json_of_outcome(cli::status_answer{*seen});
-    auto cluster = json_of_outcome(cli::cluster_answer{*seen});
+    auto object = json_of_outcome(shell::status_answer{*seen});
+    auto cluster = json_of_outcome(shell::cluster_answer{*seen});
     cluster.erase("status");
     auto& members = cluster["members"];
     for (std::size_t i = 0; i < seen->members.size() && i < members.size(); ++i) {
@@ -77,11 +78,11 @@ void serve_status(const call_pointer& call) {
       members[i]["errors"] = member.answered.errors;
     }
     object["cluster"] = std::move(cluster);
-    cli::put_status_lines(object, *seen);
-    if (has_activity) cli::put_activity(object, *seen);
+    shell::put_status_lines(object, *seen);
+    if (has_activity) shell::put_activity(object, *seen);
     call->answer(200, object);
   });
   has_activity ? call->cluster().submit_activity_inspection(answer) : call->cluster().submit_inspection(std::nullopt, answer);
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

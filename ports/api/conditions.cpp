@@ -6,7 +6,7 @@
 #include "core/base/text/units.hpp"
 #include "ports/answer_head.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -77,4 +77,4 @@ bool has_version(const fields& head, std::int64_t revision, timestamp modified, 
 
 std::string modification_date(timestamp modified) { return http_date(static_cast<std::int64_t>(unix_ms(modified) / 1000)); }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

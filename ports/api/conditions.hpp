@@ -10,7 +10,7 @@
 #include "core/base/ids.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // `"3"`.
 std::string entity_tag(std::int64_t revision);
@@ -44,4 +44,4 @@ bool has_version(const fields& head, std::int64_t revision, timestamp modified, 
 // The value of Last-Modified.
 std::string modification_date(timestamp modified);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -7,7 +7,7 @@
 #include "ports/api/routes.hpp"
 #include "ports/api/schemas.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // A system test runs each of them in this order, on a new cluster.
 const std::vector<route_example>& examples() {
@@ -274,4 +274,4 @@ json::value describe_routes() {
        {"components", object_with({{"schemas", describe_schemas()}, {"securitySchemes", schemes}})}});
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

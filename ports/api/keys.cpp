@@ -7,7 +7,7 @@
 #include "ports/api/services.hpp"
 #include "ports/api/tickets.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -168,4 +168,4 @@ void serve_delete(const call_pointer& call) {
   call->ask(std::move(erase), [call](const kv::delete_response& answer) { answer_write(*call, answer); });
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -6,7 +6,7 @@
 #include "core/redis/folders.hpp"
 #include "messages/json/answers.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 std::string past_all_of(std::string prefix) {
   prefix.resize(std::max(prefix.size(), kv::key_bytes_max), '\xFF');
@@ -49,4 +49,4 @@ std::vector<std::string> list_rows::take(const std::vector<kv::listed_key>& keys
   return rows;
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

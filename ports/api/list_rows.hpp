@@ -8,7 +8,7 @@
 
 #include "core/api/operation.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 struct list_form {
   std::string prefix{};
@@ -48,4 +48,4 @@ class list_rows {
 // Greater than all keys with this prefix.
 std::string past_all_of(std::string prefix);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -13,7 +13,7 @@
 #include "ports/api/tickets.hpp"
 #include "ports/common/bucket_pages.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -209,4 +209,4 @@ void serve_list(const call_pointer& call) {
   list->next();
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -19,7 +19,7 @@
 #include "ports/api/services.hpp"
 #include "ports/api/tickets.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -28,7 +28,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds wait_max{50'000};
 constexpr std::int64_t unconfirmed_ms = kv::session_ttl_ms_default;
 
-void answer_lock(call& call, int status, cli::outcome what, const std::string& part = {}) {
+void answer_lock(call& call, int status, shell::outcome what, const std::string& part = {}) {
   auto object = json_of_outcome(std::move(what), {}, call.rest());
   if (!part.empty()) object["part"] = part;
   call.answer(status, object);
@@ -87,23 +87,23 @@ struct claiming : std::enable_shared_from_this<claiming> {
 
   void answer_busy(kv::claim_response answer) {
     auto part = part_of(answer);
-    if (!answer.holders.empty()) return answer_lock(*call, 423, cli::busy_answer{std::move(answer.holders)}, part);
+    if (!answer.holders.empty()) return answer_lock(*call, 423, shell::busy_answer{std::move(answer.holders)}, part);
     // The refusal of a claim that has waited does not name the holders.
     call->ask(kv::holders_request{request.key}, [self = shared_from_this(), part = std::move(part)](kv::holders_response now) {
-      answer_lock(*self->call, 423, cli::busy_answer{std::move(now.holders)}, part);
+      answer_lock(*self->call, 423, shell::busy_answer{std::move(now.holders)}, part);
     });
   }
 
   void locked(const kv::claim_response& answer) {
-    if (!is_timed()) return answer_lock(*call, 200, cli::locked_answer{answer.token, {}}, part_of(answer));
-    if (expires.count() <= unconfirmed_ms) return answer_lock(*call, 200, cli::locked_answer{answer.token, {}});
+    if (!is_timed()) return answer_lock(*call, 200, shell::locked_answer{answer.token, {}}, part_of(answer));
+    if (expires.count() <= unconfirmed_ms) return answer_lock(*call, 200, shell::locked_answer{answer.token, {}});
     call->ask(kv::relock_request{request.key, answer.token, expires.count()},
               [self = shared_from_this(), token = answer.token](const kv::relock_response& held) {
                 if (self->has_left) return self->take_back();
                 if (self->has_stopped) return;
                 if (!held.is_relocked)
                   return self->call->fail({errc::unavailable, "the lock expired before its grant was confirmed; ask again"});
-                answer_lock(*self->call, 200, cli::locked_answer{token, {}});
+                answer_lock(*self->call, 200, shell::locked_answer{token, {}});
               });
   }
 
@@ -180,7 +180,7 @@ void serve_unlock(const call_pointer& call) {
 void serve_holders(const call_pointer& call) {
   if (call->is_refused()) return;
   call->ask(kv::holders_request{kv::lock_key(call->rest())},
-            [call](kv::holders_response answer) { answer_lock(*call, 200, cli::holders_answer{std::move(answer.holders)}); });
+            [call](kv::holders_response answer) { answer_lock(*call, 200, shell::holders_answer{std::move(answer.holders)}); });
 }
 
 void serve_locks(const call_pointer& call) {
@@ -191,8 +191,8 @@ void serve_locks(const call_pointer& call) {
   using found = result<client::lock_list>;
   call->cluster().submit_locks(query, call->here<found>([call](found list) {
     if (!list) return call->fail(list.error());
-    answer_outcome(call, {}, cli::locks_answer{std::move(*list)});
+    answer_outcome(call, {}, shell::locks_answer{std::move(*list)});
   }));
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -5,7 +5,7 @@
 #include "core/api/transaction_operation.hpp"
 #include "messages/codec/portable_archive.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 static_assert(kept_answer_bytes_max + sizeof(receipt) <= kv::receipt_bytes_max);
 
@@ -48,4 +48,4 @@ result<receipt> receipt_in(std::string_view bytes) {
   return error{errc::internal, "the answer to the first try can't be read; read the keys to learn the outcome"};
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -10,7 +10,7 @@
 #include "core/base/fields.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // A longer answer is kept without its results.
 inline constexpr std::size_t kept_answer_bytes_max = 16 << 10;
@@ -30,4 +30,4 @@ std::string make_receipt(std::uint64_t request, std::uint64_t run, int status, c
 // Error: internal.
 result<receipt> receipt_in(std::string_view bytes);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -4,7 +4,7 @@
 
 #include "ports/api/services.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -257,4 +257,4 @@ std::optional<error> check_parameters(const route& to, const target& asked) {
   return std::nullopt;
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

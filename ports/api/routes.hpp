@@ -11,7 +11,7 @@
 #include "ports/api/call.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 enum class parameter_kind : std::uint8_t { text, number, time, moment, flag };
 
@@ -62,4 +62,4 @@ const std::vector<route_example>& examples();
 // Returns a description of the API by OpenAPI 3.0.3, with the examples.
 json::value describe_routes();
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -5,7 +5,7 @@
 
 #include "core/base/check.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -191,4 +191,4 @@ std::string_view body_schema_of(std::string_view path) {
   return path == "/v1/transaction" ? "TransactionRequest" : path == "/v1/login" ? "LoginRequest" : "Renewal";
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

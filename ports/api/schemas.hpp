@@ -5,7 +5,7 @@
 
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // All schemas, by their names.
 json::value describe_schemas();
@@ -19,4 +19,4 @@ std::string_view answer_schema_of(std::string_view method, std::string_view path
 // The name of the schema that a route's body in JSON has.
 std::string_view body_schema_of(std::string_view path);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

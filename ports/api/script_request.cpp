@@ -8,7 +8,7 @@
 #include "messages/json/bytes.hpp"
 #include "ports/common/json_fields.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -54,4 +54,4 @@ result<kv::script_step> read_script_request(std::string_view body) {
   return script;
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -6,9 +6,9 @@
 #include "core/api/script_operation.hpp"
 #include "core/base/errc.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // The script's text is not looked at. Error: invalid_argument.
 result<kv::script_step> read_script_request(std::string_view body);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

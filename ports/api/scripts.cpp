@@ -6,12 +6,12 @@
 #include "ports/api/script_request.hpp"
 #include "ports/api/services.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
 void answer_script(call& call, const kv::script_step& script, kv::script_response response) {
-  if (const auto why = cli::count_results(*call.meter(), script, response)) return call.fail(*why);
+  if (const auto why = shell::count_results(*call.meter(), script, response)) return call.fail(*why);
   const auto status = response.is_done() ? 200 : json::error_of(response) ? 400 : 412;
   call.make_answer(status, [response = std::move(response)] {
     json::value object;
@@ -31,4 +31,4 @@ void serve_script(const call_pointer& call) {
   });
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -3,7 +3,7 @@
 
 #include "ports/api/call.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 // keys.cpp
 void serve_get(const call_pointer& call);
@@ -35,4 +35,4 @@ void serve_renewal(const call_pointer& call);
 void serve_session_end(const call_pointer& call);
 void serve_sessions(const call_pointer& call);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

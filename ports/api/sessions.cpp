@@ -11,7 +11,7 @@
 #include "ports/api/services.hpp"
 #include "ports/api/tickets.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -130,8 +130,8 @@ void serve_sessions(const call_pointer& call) {
   using found = result<std::vector<client::listed_session>>;
   call->cluster().submit_sessions(call->text("prefix"), call->meter(), call->here<found>([call](found sessions) {
     if (!sessions) return call->fail(sessions.error());
-    answer_outcome(call, {}, cli::sessions_answer{std::move(*sessions)});
+    answer_outcome(call, {}, shell::sessions_answer{std::move(*sessions)});
   }));
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

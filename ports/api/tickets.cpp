@@ -8,7 +8,7 @@
 #include "messages/json/bytes.hpp"
 #include "messages/json/coordination.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -131,4 +131,4 @@ result<open_transaction> transaction_in(std::string_view ticket) {
   return transaction;
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

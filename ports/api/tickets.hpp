@@ -18,7 +18,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/fields.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 std::string to_ticket(const kv::session_reference& session);
 // Error of all these functions: invalid_argument.
@@ -55,4 +55,4 @@ struct open_transaction {
 std::string to_ticket(const open_transaction& transaction);
 result<open_transaction> transaction_in(std::string_view ticket);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -8,7 +8,7 @@
 #include "messages/json/answers.hpp"
 #include "ports/common/json_fields.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -216,4 +216,4 @@ bool is_refused(const kv::step_operation& asked, const kv::step_answer& answer) 
       answer);
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -13,7 +13,7 @@
 #include "messages/json/bytes.hpp"
 #include "ports/api/tickets.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 struct bucket_reading {
   kv::get_by_bucket_request first_page;
@@ -52,4 +52,4 @@ json::value result_of(const bucket_reading& asked, const kv::list_response& list
 // condition requires the key.
 bool is_refused(const kv::step_operation& asked, const kv::step_answer& answer);
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -31,7 +31,7 @@
 #include "ports/api/services.hpp"
 #include "ports/api/transaction_request.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -302,7 +302,7 @@ void run_in_steps(const call_pointer& call, transaction_order order) {
 }
 
 void answer_whole(call& call, std::vector<kv::step_operation> operations, kv::run_and_commit_response response) {
-  if (const auto why = cli::count_results(*call.meter(), operations, response)) return call.fail(*why);
+  if (const auto why = shell::count_results(*call.meter(), operations, response)) return call.fail(*why);
   const auto status = response.is_done() ? 200 : 412;
   call.make_answer(status, [operations = std::move(operations), response = std::move(response)] {
     json::value object;
@@ -334,4 +334,4 @@ void serve_transaction(const call_pointer& call) {
   call->read_body(read_transaction_order, [call](transaction_order order) { run_order(call, std::move(order)); });
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

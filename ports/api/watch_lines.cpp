@@ -4,7 +4,7 @@
 
 #include "core/base/text/json_escapes.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -35,4 +35,4 @@ std::size_t text_bytes_of(const std::vector<kv::key_change>& changes) {
   return bytes;
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

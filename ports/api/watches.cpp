@@ -1,6 +1,6 @@
 // Reports changes as they happen: GET /v1/watch.
 //
-// A stream has one or more watches of the client library, each with a cli::watch_report. Asks for the next pages once the
+// A stream has one or more watches of the client library, each with a shell::watch_report. Asks for the next pages once the
 // caller has taken the last ones. The position has a moment for each watch, from which any node can continue. It is sent
 // at the beginning, with the last change of each batch, and with each heartbeat.
 #include <algorithm>
@@ -19,7 +19,7 @@
 #include "ports/api/watch_lines.hpp"
 #include "ports/common/stream_writer.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::ports::api {
 
 namespace {
 
@@ -45,7 +45,7 @@ std::optional<kv::watched_kind> kind_of(std::string_view parameter) {
 // `after`: without stamps, from now on. `heartbeat`: 0 for the library's own.
 client::watch_query stream_query_of(const kv::watch_command& wanted, const client::watch_position& after,
                                     milliseconds heartbeat, milliseconds begin_within) {
-  auto query = cli::query_of(wanted);
+  auto query = shell::query_of(wanted);
   if (!after.stamps.empty()) query.after = after;
   query.with_beginning = true;
   query.heartbeat = heartbeat;
@@ -69,7 +69,7 @@ struct watched {
         position(std::move(after)) {}
 
   kv::watch_command wanted;
-  cli::watch_report report;
+  shell::watch_report report;
   client::watch reading;
   client::watch_position position;  // everything up to it was reported; without stamps: nothing yet
   optional_time complete_at;
@@ -133,7 +133,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto wanted = all[number]->wanted;
     wanted.with_state = true;
     all[number] = std::make_unique<watched>(std::move(wanted), client::watch_position(), heartbeat, call->cluster());
-    write({line_of(number, cli::reset_answer{}, false)}, 0, [self = shared_from_this(), number] { self->read(number); });
+    write({line_of(number, shell::reset_answer{}, false)}, 0, [self = shared_from_this(), number] { self->read(number); });
   }
 
   // `is_page`: ask for the next page afterwards.
@@ -149,7 +149,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto outcomes = from.report.take(std::move(batch), now());
     // The report says `current` after each quiet second, also while the watch is cut off. After the state it is always true.
     if (!is_page && !is_recent(from.complete_at))
-      std::erase_if(outcomes, [](const auto& line) { return std::holds_alternative<cli::current_answer>(line); });
+      std::erase_if(outcomes, [](const auto& line) { return std::holds_alternative<shell::current_answer>(line); });
     // The limit may have cut the batch.
     const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
     if (is_whole) from.position = std::move(reached);
@@ -169,8 +169,8 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   }
 
   // `is_last`: of a whole batch, so that the position holds after this line.
-  watch_line line_of(std::size_t number, cli::outcome what, bool is_last) {
-    const bool is_current = std::holds_alternative<cli::current_answer>(what);
+  watch_line line_of(std::size_t number, shell::outcome what, bool is_last) {
+    const bool is_current = std::holds_alternative<shell::current_answer>(what);
     const auto& wanted = all[number]->wanted;
     const bool is_lock = wanted.kind == kv::watched_kind::lock;
     watch_line line{std::move(what), is_lock ? std::optional(wanted.name) : std::nullopt};
@@ -245,7 +245,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   watch_line sign_of_life() {
     watch_line line;
     if (has_position() && is_recent(complete_at()))
-      line.what = cli::current_answer{all.front()->position.moment()};
+      line.what = shell::current_answer{all.front()->position.moment()};
     else
       line.fields["status"] = "waiting";
     if (has_position()) line.fields["position"] = position();
@@ -264,7 +264,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   }
 
   void finish() {
-    if (!is_over) end_with({.what = cli::watched_answer{changes(), false}});
+    if (!is_over) end_with({.what = shell::watched_answer{changes(), false}});
   }
 
   // The server ends. The caller continues at another node, from the position in this last line.
@@ -352,4 +352,4 @@ void serve_watch(const call_pointer& call) {
   stream->start();
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::ports::api

@@ -10,7 +10,7 @@
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 class bucket_pages : public std::enable_shared_from_this<bucket_pages> {
  public:
@@ -45,4 +45,4 @@ class bucket_pages : public std::enable_shared_from_this<bucket_pages> {
   bool is_complete_ = false;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

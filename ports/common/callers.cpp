@@ -9,7 +9,7 @@
 #include "messages/wall_clock.hpp"
 #include "ports/common/json_fields.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 namespace {
 
@@ -201,4 +201,4 @@ void callers::log_in(const request& asked, std::string body, made then) {
   check_password(asked.from, std::move(user), std::move(password), make);
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

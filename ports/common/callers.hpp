@@ -26,7 +26,7 @@
 #include "ports/executor.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 struct known_users {
   std::shared_ptr<const access::access_record> record;
@@ -91,4 +91,4 @@ class callers {
   std::shared_ptr<int> life_ = std::make_shared<int>();
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

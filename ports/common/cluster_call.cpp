@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 namespace {
 
@@ -60,4 +60,4 @@ void cluster_call::send_to_cluster(kv::operation op, const client::submit_option
             });
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -18,7 +18,7 @@
 #include "ports/executor.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 // Longer messages and results are read and written by workers.
 inline constexpr std::size_t bytes_handled_here = 64 << 10;
@@ -116,4 +116,4 @@ class cluster_call {
   std::shared_ptr<lasting_requests::ender> end_;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

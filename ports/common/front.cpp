@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 namespace {
 
@@ -50,4 +50,4 @@ void front::act_for(const messages::act_for& who, call_record& record, logins::f
                });
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

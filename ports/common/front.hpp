@@ -22,7 +22,7 @@
 #include "ports/executor.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 // Of a request that logs in, which is read before its caller is known.
 inline constexpr std::size_t login_bytes_max = 16 << 10;
@@ -95,4 +95,4 @@ class front {
   login_guard guard_;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

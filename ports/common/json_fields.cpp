@@ -4,7 +4,7 @@
 
 #include "core/base/text/units.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 json_fields::json_fields(std::string_view text, std::string what) : what_(std::move(what)) {
   auto read = json::read_elements(text);
@@ -100,4 +100,4 @@ void json_fields::wrong(std::string message) {
   if (!failure_) failure_ = error{errc::invalid_argument, what_ + ": " + std::move(message)};
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

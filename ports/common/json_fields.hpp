@@ -11,7 +11,7 @@
 #include "core/base/errc.hpp"
 #include "messages/json/elements.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 class json_fields {
  public:
@@ -39,4 +39,4 @@ class json_fields {
   std::optional<error> failure_;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

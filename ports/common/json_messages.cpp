@@ -7,7 +7,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 namespace detail {
 
@@ -163,4 +163,4 @@ std::vector<std::string_view> values_in(std::string_view body, std::size_t most)
   return values;
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

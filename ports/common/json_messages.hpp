@@ -17,7 +17,7 @@
 #include "core/base/protobuf.hpp"
 #include "messages/json/reader.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 enum class json_style : std::uint8_t {
   compact,  // as etcd writes: 64-bit numbers are strings, and defaults are left out
@@ -267,4 +267,4 @@ std::optional<std::string> excess_nesting_in(std::string_view text);
 // if `most` is 1. Ends after `most` values and one more.
 std::vector<std::string_view> values_in(std::string_view body, std::size_t most = items_max);
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -1,6 +1,6 @@
 #include "ports/common/login_guard.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 login_guard::ticket login_guard::add(messages::act_for who, std::function<void()> end) {
   if (!is_valid_) return nullptr;
@@ -32,4 +32,4 @@ void login_guard::look() {
     if (const auto one = entry.lock()) one->end();
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -12,7 +12,7 @@
 #include "ports/common/callers.hpp"
 #include "ports/executor.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 using login_judge = std::function<bool(const access::access_record& users, const messages::act_for& who)>;
 
@@ -46,4 +46,4 @@ class login_guard {
   executor::timer look_;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 logins::~logins() {
   for (const auto& [name, login] : all_)
@@ -67,4 +67,4 @@ void logins::close_idle() {
   look_ = thread_.after(idle_time / 4, [this] { close_idle(); });
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -20,7 +20,7 @@
 #include "ports/common/cluster_call.hpp"
 #include "ports/executor.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 class logins {
  public:
@@ -67,4 +67,4 @@ class logins {
   std::shared_ptr<int> life_ = std::make_shared<int>();  // expires with this, for late answers
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

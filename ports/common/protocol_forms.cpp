@@ -8,7 +8,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 int status_of(errc code) {
   switch (code) {
@@ -81,4 +81,4 @@ std::optional<std::chrono::milliseconds> timeout_in(std::string_view text) {
   }
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -9,7 +9,7 @@
 #include "messages/json/bytes.hpp"
 #include "ports/request.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 int status_of(errc code);
 
@@ -24,4 +24,4 @@ void add_retry_after(fields& head, std::optional<std::chrono::milliseconds> paus
 // Reads a `grpc-timeout`, such as "250m" for 250 ms; nullopt: invalid.
 std::optional<std::chrono::milliseconds> timeout_in(std::string_view text);
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -4,7 +4,7 @@
 
 #include "ports/common/cluster_call.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 stream_writer::stream_writer(std::shared_ptr<exchange> with, executor& thread, std::shared_ptr<memory_budget> memory)
     : with_(std::move(with)),
@@ -70,4 +70,4 @@ void stream_writer::put(std::string text, std::function<void()> taken) {
   with_->write(std::move(text), std::move(taken));
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

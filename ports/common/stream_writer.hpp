@@ -16,7 +16,7 @@
 #include "ports/exchange.hpp"
 #include "ports/executor.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 class stream_writer : public std::enable_shared_from_this<stream_writer> {
  public:
@@ -56,4 +56,4 @@ class stream_writer : public std::enable_shared_from_this<stream_writer> {
   bool is_ending_ = false;
 };
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -7,7 +7,7 @@
 #include "messages/codec/portable_archive.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 namespace {
 
@@ -41,4 +41,4 @@ std::optional<login_token> read_token(std::string_view text, std::string_view ke
   return std::move(*token);
 }
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

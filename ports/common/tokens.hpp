@@ -12,7 +12,7 @@
 
 #include "core/base/fields.hpp"
 
-namespace kahuna::web::common {
+namespace kahuna::ports::common {
 
 struct login_token {
   std::string user{};
@@ -27,4 +27,4 @@ std::string sign_token(const login_token& token, std::string_view key);
 // nullopt: the signature is wrong, or the token has expired.
 std::optional<login_token> read_token(std::string_view text, std::string_view key, std::uint64_t now_ms);
 
-}  // namespace kahuna::web::common
+}  // namespace kahuna::ports::common

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 void call::make_lasting(call_record& record) {
   record.is_lasting = true;
@@ -68,4 +68,4 @@ std::string call::with_header(const kv::etcd_response& told) const {
   return message;
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -24,7 +24,7 @@
 #include "ports/request.hpp"
 #include "ports/served_call.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 using kahuna::etcd::response_header;
 
@@ -153,4 +153,4 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
 
 using call_pointer = std::shared_ptr<call>;
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

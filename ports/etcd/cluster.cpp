@@ -6,7 +6,7 @@
 #include "ports/etcd/service_messages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -96,4 +96,4 @@ void serve_move_leader(const call_pointer& call, move_leader_request asked) {
   }));
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -6,7 +6,7 @@
 #include "ports/etcd/services.hpp"
 #include "ports/etcd/wait_queue.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -104,4 +104,4 @@ void serve_resign(const call_pointer& call, resign_request wanted) {
   });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

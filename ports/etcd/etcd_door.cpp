@@ -10,7 +10,7 @@
 #include "ports/etcd/service_messages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -175,4 +175,4 @@ void etcd_door::authenticate(const request& asked, const std::string& message, s
                  });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -12,7 +12,7 @@
 #include "ports/door.hpp"
 #include "ports/etcd/methods.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 class etcd_door final : public door {
  public:
@@ -37,4 +37,4 @@ class etcd_door final : public door {
   const node_pointer node_;
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

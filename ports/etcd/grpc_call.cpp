@@ -5,7 +5,7 @@
 
 #include "ports/common/protocol_forms.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 grpc_call::grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<common::principal> by,
                      std::shared_ptr<common::call_context> context, node_pointer node)
@@ -91,4 +91,4 @@ std::chrono::milliseconds grpc_call::timeout() const {
   return std::clamp(std::chrono::duration_cast<std::chrono::milliseconds>(*deadline_ - thread().now()), least, most);
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

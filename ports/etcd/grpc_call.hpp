@@ -9,7 +9,7 @@
 #include "ports/etcd/methods.hpp"
 #include "ports/rpc_exchange.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 class grpc_call final : public call {
  public:
@@ -42,4 +42,4 @@ class grpc_call final : public call {
   bool is_served_ = false;  // its message was taken; further ones are ignored
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

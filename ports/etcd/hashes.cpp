@@ -8,7 +8,7 @@
 #include "ports/etcd/service_messages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -56,4 +56,4 @@ void serve_hash_kv(const call_pointer& call, hash_request asked) {
             });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -5,7 +5,7 @@
 #include "ports/common/json_messages.hpp"
 #include "ports/common/protocol_forms.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 result<std::deque<std::string>> messages_in(const method& what, std::string_view body) {
   const error unreadable{errc::invalid_argument, "the body is not a JSON request of this method"};
@@ -162,4 +162,4 @@ void json_call::leave() {
   release();
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

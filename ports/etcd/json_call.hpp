@@ -15,7 +15,7 @@
 #include "ports/etcd/methods.hpp"
 #include "ports/exchange.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 // Of the body of a stream.
 inline constexpr std::size_t json_messages_max = 8'192;
@@ -61,4 +61,4 @@ class json_call final : public call {
   bool has_items_ = false;  // of a long answer
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

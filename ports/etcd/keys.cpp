@@ -6,7 +6,7 @@
 #include "core/etcd/checks.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 using kv::etcd_method;
 
@@ -19,4 +19,4 @@ void serve_txn(const call_pointer& call, std::string message) {
   call->relay(kv::etcd_read_request{etcd_method::txn, std::move(message), 0, {}});
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -7,7 +7,7 @@
 #include "core/etcd/key_state.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -93,4 +93,4 @@ void serve_lease_revoke(const call_pointer& call, messages::lease_request asked)
 
 void serve_lease_keep_alive(const call_pointer& call, std::string) { std::make_shared<renewals>(call)->listen(); }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

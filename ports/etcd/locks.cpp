@@ -2,7 +2,7 @@
 #include "ports/etcd/services.hpp"
 #include "ports/etcd/wait_queue.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 void serve_lock(const call_pointer& call, lock_request wanted) {
   enter(call, wanted.name, wanted.lease, {}, [call, name = wanted.name](const turn& own) {
@@ -19,4 +19,4 @@ void serve_unlock(const call_pointer& call, unlock_request wanted) {
             });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -7,7 +7,7 @@
 #include "ports/etcd/services.hpp"
 #include "ports/etcd/user_messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -167,4 +167,4 @@ std::optional<status> why_not_served(std::string_view path) {
   return std::nullopt;
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -9,7 +9,7 @@
 
 #include "ports/etcd/call.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 struct method {
   std::string_view grpc_path;                  // "/etcdserverpb.KV/Range"
@@ -29,4 +29,4 @@ const method* find_json(std::string_view path);
 // Returns why a method of etcd is not served, with the alternative; nullopt: etcd has no such method.
 std::optional<status> why_not_served(std::string_view path);
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

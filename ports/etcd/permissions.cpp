@@ -6,7 +6,7 @@
 
 #include "core/etcd/key_state.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -74,4 +74,4 @@ std::variant<std::vector<access::access_command>, status> commands_to_permit(con
   return commands;
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

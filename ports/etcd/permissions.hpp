@@ -12,7 +12,7 @@
 #include "ports/etcd/status.hpp"
 #include "ports/etcd/user_messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 // Leaves out the grants on buckets and on the cluster.
 std::vector<permission> permissions_of(const access::role& role);
@@ -23,4 +23,4 @@ std::variant<std::vector<access::access_command>, status> commands_to_permit(con
                                                                              const std::string& range_end,
                                                                              std::optional<permission_type> type);
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -51,4 +51,4 @@ void range_pages::wait(const error& why) {
   call_->after(page_pause, reader());
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

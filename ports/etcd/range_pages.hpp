@@ -11,7 +11,7 @@
 
 #include "ports/etcd/call.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 class range_pages : public std::enable_shared_from_this<range_pages> {
  public:
@@ -49,4 +49,4 @@ class range_pages : public std::enable_shared_from_this<range_pages> {
   std::optional<executor::clock::time_point> waits_since_;
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -7,7 +7,7 @@
 #include "ports/etcd/range_pages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -192,4 +192,4 @@ void serve_range_stream(const call_pointer& call, std::string) {
   call->listen_once([call](std::string message) { serve(call, std::move(message), true); });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -10,7 +10,7 @@
 
 #include "core/etcd/messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 using kahuna::etcd::key_value;
 using kahuna::etcd::response_header;
@@ -176,4 +176,4 @@ struct resign_request {
   KAHUNA_PROTOBUF((1, leader))
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

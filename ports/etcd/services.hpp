@@ -8,7 +8,7 @@
 #include "ports/etcd/call.hpp"
 #include "ports/etcd/service_messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 // ranges.cpp
 void serve_range(const call_pointer& call, std::string message);
@@ -58,4 +58,4 @@ void serve_leader(const call_pointer& call, leader_request wanted);
 void serve_observe(const call_pointer& call, std::string message);
 void serve_resign(const call_pointer& call, resign_request wanted);
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -9,7 +9,7 @@
 #include "ports/etcd/service_messages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -48,19 +48,19 @@ class snapshot_file {
   bool is_complete() const { return is_complete_; }
   // The caller has got the whole file.
   void note_saved() const {
-    by_->cluster.submit(cli::note_of_backup(head_), [](const kv::operation_response&) {});
+    by_->cluster.submit(shell::note_of_backup(head_), [](const kv::operation_response&) {});
   }
 
  private:
   std::optional<error> begin() {
-    auto cluster = cli::describe_cluster(by_->cluster, {});
+    auto cluster = shell::describe_cluster(by_->cluster, {});
     if (!cluster) return cluster.error();
     head_ = std::move(cluster->head);
     head_.program = program_;
-    auto keys = cli::full_backup::begin(by_->cluster, head_, {}, snapshot_page_keys);
+    auto keys = shell::full_backup::begin(by_->cluster, head_, {}, snapshot_page_keys);
     if (!keys) return keys.error();
     keys_ = std::move(*keys);
-    auto users = cli::read_users(by_->cluster, head_, cluster->has_logins);
+    auto users = shell::read_users(by_->cluster, head_, cluster->has_logins);
     if (!users) return users.error();
     users_ = std::move(*users);
     lines_.emplace(head_, [this](std::string_view bytes) {
@@ -86,7 +86,7 @@ class snapshot_file {
   const std::string program_;
   backup::file_head head_;
   access::access_record users_;
-  std::unique_ptr<cli::full_backup> keys_;
+  std::unique_ptr<shell::full_backup> keys_;
   std::optional<backup::file_writer> lines_;
   std::string piece_;
   bool is_complete_ = false;
@@ -116,4 +116,4 @@ void serve_snapshot(const call_pointer& call, std::string) {
   send_next(call, std::make_shared<snapshot_file>(call->caller(), call->node()->program));
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -4,7 +4,7 @@
 #include "ports/answer_head.hpp"
 #include "ports/common/protocol_forms.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 status status_of(const error& why) {
   if (const auto known = kahuna::etcd::failure_of(why)) return refused(*known);
@@ -95,4 +95,4 @@ std::string to_json_line(const status& why) {
   return json::to_line(object) + '\n';
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -8,7 +8,7 @@
 #include "core/base/errc.hpp"
 #include "core/etcd/errors.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 using kahuna::etcd::grpc_code;
 
@@ -34,4 +34,4 @@ int http_status_of(grpc_code code);
 std::string to_json(const status& why);
 std::string to_json_line(const status& why);
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

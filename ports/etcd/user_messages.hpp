@@ -10,7 +10,7 @@
 
 #include "ports/etcd/service_messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 // Of UserGet, UserDelete and RoleAdd.
 struct name_request {
@@ -111,4 +111,4 @@ struct permissions_response {
   KAHUNA_PROTOBUF((1, header), (2, permissions, "perm"))
 };
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -15,7 +15,7 @@
 #include "ports/etcd/permissions.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -215,4 +215,4 @@ void serve_role_revoke_permission(const call_pointer& call, std::string message)
       });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -7,7 +7,7 @@
 
 #include "client/internal/machine.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -193,4 +193,4 @@ void await_event(const call_pointer& call, kv::etcd_watch_request question, std:
   });
 }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -10,7 +10,7 @@
 #include "ports/etcd/call.hpp"
 #include "ports/etcd/service_messages.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 struct turn {
   std::string key{};  // NAME/LEASE in hexadecimal
@@ -45,4 +45,4 @@ struct seen_event {
 };
 void await_event(const call_pointer& call, kv::etcd_watch_request question, std::function<void(seen_event)> then);
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

@@ -12,7 +12,7 @@
 #include "ports/common/json_messages.hpp"
 #include "ports/etcd/services.hpp"
 
-namespace kahuna::web::etcd {
+namespace kahuna::ports::etcd {
 
 namespace {
 
@@ -395,4 +395,4 @@ std::optional<std::string> watch_message_of(std::string_view json, std::size_t& 
 
 void serve_watch(const call_pointer& call, std::string) { std::make_shared<watch_stream>(call)->start(); }
 
-}  // namespace kahuna::web::etcd
+}  // namespace kahuna::ports::etcd

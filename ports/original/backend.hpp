@@ -18,7 +18,7 @@
 #include "core/base/errc.hpp"
 #include "ports/original/shared_transactions.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 // A list of keys that is being read.
 struct key_batches {
@@ -66,4 +66,4 @@ class backend {
 using backend_pointer = std::shared_ptr<backend>;
 using backend_maker = std::function<backend_pointer()>;
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

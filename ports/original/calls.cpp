@@ -11,7 +11,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -215,4 +215,4 @@ const call* find_item(const stream& of, int item) {
   return find_row([&](const call& one) { return item != 0 && one.item == item && one.grpc_path.starts_with(of.service); });
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

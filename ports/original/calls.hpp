@@ -10,7 +10,7 @@
 #include "core/base/errc.hpp"
 #include "ports/original/backend.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 // `item`: protocol buffers in a stream of calls.
 enum class form : std::uint8_t { protobuf, item, json };
@@ -46,4 +46,4 @@ struct stream {
 const stream* find_stream(std::string_view path);
 const call* find_item(const stream& of, int item);
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

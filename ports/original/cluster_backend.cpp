@@ -8,7 +8,7 @@
 #include "ports/common/bucket_pages.hpp"
 #include "ports/common/protocol_forms.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -113,4 +113,4 @@ std::int64_t cluster_backend::elapsed_ms() const {
   return std::chrono::duration_cast<milliseconds>(thread().now() - begun_).count();
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

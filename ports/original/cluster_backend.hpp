@@ -9,7 +9,7 @@
 #include "ports/original/backend.hpp"
 #include "ports/rpc_exchange.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 class cluster_backend final : public backend,
                               public common::cluster_call,
@@ -54,4 +54,4 @@ class cluster_backend final : public backend,
   const std::shared_ptr<const caller_state> caller_;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -7,7 +7,7 @@
 #include "core/base/protobuf.hpp"
 #include "ports/original/messages.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -128,4 +128,4 @@ void item_stream::pause_if_full() {
   with_->listen({});
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

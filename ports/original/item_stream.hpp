@@ -16,7 +16,7 @@
 #include "ports/original/calls.hpp"
 #include "ports/rpc_exchange.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 class item_stream : public std::enable_shared_from_this<item_stream> {
  public:
@@ -52,4 +52,4 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
   bool is_finishing_ = false;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -5,7 +5,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -105,4 +105,4 @@ void serve_exists(const backend_pointer& cluster, get_request asked, answered<ex
   ask_for(cluster, asked, kv::exists_request{get.key, get.space, get.as_of}, done, answer);
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

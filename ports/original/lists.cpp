@@ -8,7 +8,7 @@
 #include "ports/original/range_reading.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -70,4 +70,4 @@ void serve_range_stream(const std::shared_ptr<rpc_exchange>& call, const std::st
   send_pages(call, *reading, make_backend);
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

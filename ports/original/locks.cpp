@@ -9,7 +9,7 @@
 #include "messages/wall_clock.hpp"
 #include "ports/original/outcomes.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -112,4 +112,4 @@ void serve_holder(const backend_pointer& cluster, holder_request asked, answered
   });
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

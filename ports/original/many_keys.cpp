@@ -8,7 +8,7 @@
 #include "core/base/memory_claim.hpp"
 #include "ports/original/outcomes.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -138,4 +138,4 @@ void serve_exists_many(const backend_pointer& cluster, get_many_request asked, a
   read_each(cluster, serve_exists, std::move(asked), done);
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

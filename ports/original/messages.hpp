@@ -15,7 +15,7 @@
 
 #include "core/base/protobuf.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 using protobuf::json_only;
 using protobuf::text;
@@ -364,4 +364,4 @@ struct plain_answer : basic_answer<key_outcome> {
   KAHUNA_PROTOBUF((2, type), (json_only, reason))
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

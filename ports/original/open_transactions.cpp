@@ -4,7 +4,7 @@
 #include <variant>
 #include <vector>
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -211,4 +211,4 @@ void open_transactions::finish(const transaction_name& name, ending how) {
   for (const auto& waiting : unanswered) waiting.done(answer_after(how, waiting.step));
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -30,7 +30,7 @@
 #include "ports/executor.hpp"
 #include "ports/original/messages.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 using step_done = std::function<void(kv::operation_response)>;
 // Sends a step of one transaction, and calls back on the server's thread. Destroying its last copy rolls the transaction back.
@@ -119,4 +119,4 @@ class open_transactions : public std::enable_shared_from_this<open_transactions>
   bool is_closed_ = false;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -10,7 +10,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -136,4 +136,4 @@ void original_door::identify(const request& asked, call_record& record, common::
   front_->identify(without_placeholder(asked), record, std::move(then));
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

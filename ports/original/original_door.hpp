@@ -12,7 +12,7 @@
 #include "ports/original/calls.hpp"
 #include "ports/original/cluster_backend.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 class original_door final : public door {
  public:
@@ -36,4 +36,4 @@ class original_door final : public door {
   std::shared_ptr<common::lasting_requests::ender> end_transactions_;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -6,7 +6,7 @@
 #include "core/base/text/utf8.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 int grpc_code_of(const error& why) {
   constexpr int unknown = 2, invalid = 3, denied = 7, aborted = 10, unavailable = 14, unauthenticated = 16;
@@ -43,4 +43,4 @@ stamp draw_stamp() {
   return {device() >> 1, static_cast<std::int64_t>(unix_now_ms()), device()};
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

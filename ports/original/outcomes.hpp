@@ -11,7 +11,7 @@
 #include "ports/original/messages.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 // A write whose outcome is unknown is never `must_retry`: the caller would write twice.
 inline key_outcome outcome_of(errc code, key_outcome) {
@@ -115,4 +115,4 @@ constexpr timestamp moment_of(const stamp& asked) {
   return timestamp{static_cast<std::uint64_t>(asked.ms) << 16 | (static_cast<std::uint64_t>(asked.counter) & 0xFFFF)};
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -11,7 +11,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -137,4 +137,4 @@ void range_reading::give(result<range_answer> page) {
   std::exchange(done_, nullptr)(std::move(page));
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -13,7 +13,7 @@
 #include "ports/original/backend.hpp"
 #include "ports/original/transaction_messages.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 class range_reading : public std::enable_shared_from_this<range_reading> {
  public:
@@ -52,4 +52,4 @@ class range_reading : public std::enable_shared_from_this<range_reading> {
   std::size_t bytes_max_ = 0;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

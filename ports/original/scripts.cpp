@@ -9,7 +9,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -95,4 +95,4 @@ void serve_script(const backend_pointer& cluster, script_request asked, answered
   });
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

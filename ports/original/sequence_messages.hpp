@@ -6,7 +6,7 @@
 
 #include "ports/original/messages.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 struct sequence_request {
   text name{};
@@ -79,4 +79,4 @@ struct allocation_answer : basic_answer<sequence_outcome> {
   KAHUNA_PROTOBUF((1, served_from, "servedFrom"), (2, type), (3, allocation), (4, elapsed_ms, ""), (json_only, reason))
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

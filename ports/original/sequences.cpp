@@ -20,7 +20,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -207,4 +207,4 @@ void serve_reserve(const backend_pointer& cluster, reserve_request asked, answer
                       });
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -11,7 +11,7 @@
 #include "ports/original/transaction_messages.hpp"
 #include "ports/rpc_exchange.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 template <class Answer>
 using answered = std::function<void(Answer)>;
@@ -58,4 +58,4 @@ void serve_relock(const backend_pointer& cluster, lock_request asked, answered<l
 void serve_unlock(const backend_pointer& cluster, unlock_request asked, answered<lock_answer> done);
 void serve_holder(const backend_pointer& cluster, holder_request asked, answered<holder_answer> done);
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

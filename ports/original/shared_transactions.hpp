@@ -9,7 +9,7 @@
 #include "ports/executor.hpp"
 #include "ports/original/open_transactions.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 // Returns a pointer that any thread may release: the object is destroyed on `thread`.
 template <class T>
@@ -44,4 +44,4 @@ class shared_transactions {
   std::shared_ptr<open_transactions> all_;
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

@@ -9,7 +9,7 @@
 
 #include "ports/original/messages.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 // --- scripts ------------------------------------------------------------------------------------------------------
 
@@ -124,4 +124,4 @@ struct range_page : range_answer {
   KAHUNA_PROTOBUF((1, type, ""), (2, items, ""), (3, cursor, ""), (4, has_more, ""))
 };
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

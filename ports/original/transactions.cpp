@@ -6,7 +6,7 @@
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
-namespace kahuna::web::original {
+namespace kahuna::ports::original {
 
 namespace {
 
@@ -89,4 +89,4 @@ void serve_release(const backend_pointer& cluster, within_transaction asked, ans
   grant(cluster, asked.transaction, key_outcome::unlocked, done);
 }
 
-}  // namespace kahuna::web::original
+}  // namespace kahuna::ports::original

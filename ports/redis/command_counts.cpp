@@ -6,7 +6,7 @@
 
 #include "core/redis/commands.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -123,4 +123,4 @@ std::string command_counts::error_lines() const {
   return lines;
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

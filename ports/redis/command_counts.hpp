@@ -13,7 +13,7 @@
 
 #include "ports/served_call.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 // A place in the list of Redis's commands, which also has those that Kahuna lacks.
 enum class command_id : std::uint16_t {};
@@ -50,4 +50,4 @@ class command_counts {
 // For a command whose connection is closed instead of a reply, because its outcome is unknown.
 failed_request unanswered_command(command_id command);
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -8,7 +8,7 @@
 #include "core/redis/commands.hpp"
 #include "core/redis/words.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -119,4 +119,4 @@ std::optional<read_command> command_reader::next(std::size_t bytes_max, bool may
   return std::nullopt;
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -12,7 +12,7 @@
 
 #include "core/base/shared_bytes.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 struct read_command {
   std::vector<shared_bytes> words{};
@@ -57,4 +57,4 @@ class command_reader {
   std::size_t kept_bytes_ = 0;
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -8,7 +8,7 @@
 #include "core/routing/partition_map.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -104,4 +104,4 @@ std::string key_counts::lines(const databases& wanted) const {
   return text;
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

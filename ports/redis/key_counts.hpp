@@ -17,7 +17,7 @@
 #include "client/key_list.hpp"
 #include "ports/common/cluster_call.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 // Returns the prefix of the keys that the port itself stores in a database.
 std::string hidden_prefix(std::uint8_t database);
@@ -53,4 +53,4 @@ class key_counts : public std::enable_shared_from_this<key_counts> {
   std::map<std::uint8_t, entry> entries_;
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -8,7 +8,7 @@
 #include "client/internal/machine.hpp"
 #include "core/routing/internal_keys.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -180,4 +180,4 @@ void message_feed::look() {
                       }));
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

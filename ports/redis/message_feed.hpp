@@ -19,7 +19,7 @@
 
 #include "ports/redis/message_hub.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 class message_feed : public std::enable_shared_from_this<message_feed> {
  public:
@@ -71,4 +71,4 @@ class message_feed : public std::enable_shared_from_this<message_feed> {
   std::size_t writes_ = 0;                                               // of the last round, that are under way
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -83,4 +83,4 @@ void message_hub::judge(const users& newest) {
   });
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

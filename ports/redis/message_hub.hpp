@@ -16,7 +16,7 @@
 #include "core/redis/subscriptions.hpp"
 #include "ports/common/front.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 // Refuses a user who may not read the channel, or every channel that the pattern can match.
 std::optional<error> why_not_readable(const access::rights& rights, const kahuna::redis::topic& what);
@@ -91,4 +91,4 @@ class message_hub {
   users judged_by_;  // nullptr: some subscriptions were not judged by the newest
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -10,7 +10,7 @@
 #include "ports/common/front.hpp"
 #include "ports/conversation.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 // What INFO tells about the node.
 struct node_figures {
@@ -31,4 +31,4 @@ struct port_settings {
 // Returns a maker for the thread of each front.
 std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings);
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

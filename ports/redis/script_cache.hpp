@@ -11,7 +11,7 @@
 
 #include "core/base/shared_bytes.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 class script_cache {
  public:
@@ -44,4 +44,4 @@ class script_cache {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -4,7 +4,7 @@
 #include "core/routing/partition_map.hpp"
 #include "ports/redis/message_feed.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -301,4 +301,4 @@ void session::report_served() {
   carrier_->report(std::exchange(served_, {}));
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -39,7 +39,7 @@
 #include "ports/redis/redis_port.hpp"
 #include "ports/redis/script_cache.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 using namespace kahuna::redis;
 
@@ -308,4 +308,4 @@ class session final : public conversation, public std::enable_shared_from_this<s
   executor::clock::time_point begun_at_{};
 };
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -4,7 +4,7 @@
 #include "core/routing/internal_keys.hpp"
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -167,4 +167,4 @@ void session::serve_pubsub() {
   });
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -8,7 +8,7 @@
 #include "core/base/text/units.hpp"
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -103,4 +103,4 @@ void session::answer_info(const key_counts::databases& readable) {
   put_reply(encoded + text + "\r\n");
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -3,7 +3,7 @@
 
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -169,4 +169,4 @@ void session::serve_reset() {
   answer(status("RESET"));
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

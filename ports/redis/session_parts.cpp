@@ -6,7 +6,7 @@
 
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -97,4 +97,4 @@ void session::end_part(const command_row& row) {
   parts_.reset();
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -8,7 +8,7 @@
 #include "core/routing/internal_keys.hpp"
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -214,4 +214,4 @@ void session::serve_flushdb() {
                            std::move(then), {hidden_prefix(database_), attached_});
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

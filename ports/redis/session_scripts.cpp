@@ -9,7 +9,7 @@
 #include "core/redis/lua_script.hpp"
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -112,4 +112,4 @@ void session::serve_script() {
   });
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

@@ -5,7 +5,7 @@
 #include "messages/wall_clock.hpp"
 #include "ports/redis/session.hpp"
 
-namespace kahuna::web::redis {
+namespace kahuna::ports::redis {
 
 namespace {
 
@@ -200,4 +200,4 @@ void session::forget_watched() {
   unconfirmed_watches_ = 0;
 }
 
-}  // namespace kahuna::web::redis
+}  // namespace kahuna::ports::redis

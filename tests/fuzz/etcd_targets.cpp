@@ -64,10 +64,10 @@ template <class Message>
 void check_json(std::string_view input) {
   // Only an object may cost more than its bytes, as a message in a list that grows.
   const allocation_bound bound{32, 4096 + 4096 * static_cast<std::size_t>(std::ranges::count(input, '{'))};
-  const auto read = read_within(bound, input.size(), [&] { return web::common::from_json<Message>(input); });
+  const auto read = read_within(bound, input.size(), [&] { return ports::common::from_json<Message>(input); });
   if (!read) return;
-  const auto written = web::common::json_of(*read);
-  const auto again = web::common::from_json<Message>(written);
+  const auto written = ports::common::json_of(*read);
+  const auto again = ports::common::from_json<Message>(written);
   KAHUNA_CHECK(again && protobuf::encode(*again) == protobuf::encode(*read), written);
 }
 
@@ -185,7 +185,7 @@ void fuzz_etcd_json(std::string_view input) {
   byte_source source(input);
   const auto check = checks[source.take_byte() % std::size(checks)];
   const time_bound in_time(input.size());
-  for (const auto value : web::common::values_in(source.rest())) check(value);
+  for (const auto value : ports::common::values_in(source.rest())) check(value);
 }
 
 std::vector<std::string> etcd_json_seeds() {
@@ -194,7 +194,7 @@ std::vector<std::string> etcd_json_seeds() {
   for (int level = 0; level < 20; ++level) nested = R"({"success":[{"requestTxn":)" + nested + "}]}";
   return {
       std::string(1, '\0') + nested,
-      std::string(1, '\0') + web::common::json_of(sample_txn()),
+      std::string(1, '\0') + ports::common::json_of(sample_txn()),
       std::string(1, '\0') + R"({"compare":[{"key":"YQ","target":"MOD","modRevision":3,"result":2}],"success":[]})",
       R"({"key":"AA==","rangeEnd":"AA==","limit":"3","sort_order":"DESCEND","keys_only":true,"x":[{"y":null}]} {"key":"_-8="})",
       "\2{\"events\":[{\"kv\":{\"key\":\"YQ==\",\"version\":\"1\"}}],\"cancel_reason\":\"a \\u00e9\"}",
@@ -204,10 +204,10 @@ std::vector<std::string> etcd_json_seeds() {
 // --- HTTP/2 -------------------------------------------------------------------------------------------------------
 
 // Sends each message back.
-struct echoing_carrier final : web::http2_carrier {
-  bool serve(std::shared_ptr<web::rpc_exchange> call) override {
+struct echoing_carrier final : ports::http2_carrier {
+  bool serve(std::shared_ptr<ports::rpc_exchange> call) override {
     if (const auto limit = call->asked().head.find("grpc-timeout")) {
-      const auto time = web::common::timeout_in(*limit);
+      const auto time = ports::common::timeout_in(*limit);
       KAHUNA_CHECK(!time || time->count() >= 0, *limit);
     }
     call->when_left([] {});
@@ -218,7 +218,7 @@ struct echoing_carrier final : web::http2_carrier {
     });
     return true;
   }
-  web::caller from() const override { return {}; }
+  ports::caller from() const override { return {}; }
   std::size_t message_bytes_max() const override { return 1'000; }
   bool hold_bytes(std::ptrdiff_t bytes) override {
     held += bytes;
@@ -243,9 +243,9 @@ void fuzz_http2(std::string_view input) {
   const allocation_meter meter;
   echoing_carrier carrier;
   {
-    web::http2_session session(carrier);
-    bool is_good = session.receive(web::http2_session::preface);
-    web::http2_session::clock::time_point now{};
+    ports::http2_session session(carrier);
+    bool is_good = session.receive(ports::http2_session::preface);
+    ports::http2_session::clock::time_point now{};
     for (byte_source source(input); !source.is_empty() && is_good;) {
       is_good = session.receive(source.take_block());
       using std::chrono::seconds;
@@ -260,7 +260,7 @@ void fuzz_http2(std::string_view input) {
   carrier.run_posted();
   KAHUNA_CHECK(carrier.budget->used() == 0, carrier.budget->used());
   // A byte of a head may stand for a field of 4 KiB in the table of header compression, which is copied twice.
-  const auto heads = 16 * 1024 * std::min<std::size_t>(input.size(), 4 * web::http2_session::streams_max);
+  const auto heads = 16 * 1024 * std::min<std::size_t>(input.size(), 4 * ports::http2_session::streams_max);
   KAHUNA_CHECK(meter.total_bytes() <= heads + 256 * input.size() + (64 << 10), meter.total_bytes(), input.size());
 }
 

@@ -16,7 +16,7 @@ namespace {
 // Returns the words of each command; none for one that was refused.
 std::vector<testing::redis_driver::words> read_commands(std::string_view input, std::size_t piece_bytes) {
   constexpr std::size_t bytes_max = 512;
-  web::redis::command_reader reader;
+  ports::redis::command_reader reader;
   std::vector<testing::redis_driver::words> all;
   for (std::size_t at = 0; at < input.size(); at += piece_bytes) {
     reader.receive(input.substr(at, piece_bytes));

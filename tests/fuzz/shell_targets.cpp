@@ -33,15 +33,15 @@ bool is_plain(std::string_view text) {
 
 void fuzz_shell_line(std::string_view input) {
   // Makes the tables of commands, which are no part of what a line costs.
-  [[maybe_unused]] static const auto first = cli::parse_input("gte a");
-  const auto parsed = read_within(line_bound, input.size(), [&] { return cli::parse_input(input); });
-  const auto offered = cli::completions(input);
+  [[maybe_unused]] static const auto first = shell::parse_input("gte a");
+  const auto parsed = read_within(line_bound, input.size(), [&] { return shell::parse_input(input); });
+  const auto offered = shell::completions(input);
   KAHUNA_CHECK(std::is_sorted(offered.begin(), offered.end()));
   const auto* wrong = std::get_if<kv::syntax_error>(&parsed);
   if (wrong == nullptr) return;
   KAHUNA_CHECK(wrong->column >= 1 && wrong->column <= input.size() + 1, wrong->column);
   KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 256, wrong->message.size());
-  const auto caret = cli::format_caret(input, wrong->column);
+  const auto caret = shell::format_caret(input, wrong->column);
   KAHUNA_CHECK(std::count(caret.begin(), caret.end(), '\n') == 2, caret);
 }
 
@@ -55,17 +55,17 @@ void fuzz_json_request(std::string_view input) {
   // The parser keeps the token that it reads, and the place of each opened bracket; a word of one letter is a string of 32 bytes, in a
   // vector that grows by doubling.
   constexpr allocation_bound request_bound{64, 4096};
-  const auto read = read_within(request_bound, input.size(), [&] { return cli::read_json_request(input); });
-  if (const auto* wrong = std::get_if<cli::malformed_request>(&read)) {
+  const auto read = read_within(request_bound, input.size(), [&] { return shell::read_json_request(input); });
+  if (const auto* wrong = std::get_if<shell::malformed_request>(&read)) {
     KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 256 && is_plain(wrong->message), wrong->message);
     return;
   }
-  const auto& request = std::get<cli::json_request>(read);
-  const auto parsed = cli::parse_words(request.words);
+  const auto& request = std::get<shell::json_request>(read);
+  const auto parsed = shell::parse_words(request.words);
   if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 256, wrong->message);
   const auto key = request.words.back();
-  const auto set = cli::parse_words({"set", key, key});
-  const auto& said = std::get<kv::statement>(std::get<cli::request>(set));
+  const auto set = shell::parse_words({"set", key, key});
+  const auto& said = std::get<kv::statement>(std::get<shell::request>(set));
   KAHUNA_CHECK(said.key == key && kv::set_of(said.what)->value == shared_bytes(key), key);
 }
 
@@ -164,17 +164,17 @@ std::vector<std::string> json_texts() {
 void fuzz_shell_output(std::string_view input) {
   const std::string bytes(input.substr(std::min<std::size_t>(1, input.size())));
   const auto choice = input.empty() ? 0 : input.front() & 3;
-  cli::answer shown{.op_name = "get", .key = bytes, .what = error{errc::unavailable, bytes}};
+  shell::answer shown{.op_name = "get", .key = bytes, .what = error{errc::unavailable, bytes}};
   if (choice == 1) shown.what = kv::get_response{.is_found = true, .revision = 1, .value = bytes};
   if (choice == 2) shown.what = kahuna::client::key_list{.items = {{bytes, bytes, 1, 0, timestamp{9}}, {"k", bytes, 1, 9, {}}}};
-  const auto json = cli::format_answer(shown, {.format = cli::output_format::json});
+  const auto json = shell::format_answer(shown, {.format = shell::output_format::json});
   KAHUNA_CHECK(json.find('\n') == json.size() - 1 && is_utf8(json), json);
   for (const bool is_for_terminal : {false, true}) {
-    auto console = cli::format_answer(shown, {.is_for_terminal = is_for_terminal});
+    auto console = shell::format_answer(shown, {.is_for_terminal = is_for_terminal});
     std::erase(console, '\n');
     KAHUNA_CHECK(is_plain(console), console);
   }
-  KAHUNA_CHECK(is_plain(cli::escape_text(bytes)), cli::escape_text(bytes));
+  KAHUNA_CHECK(is_plain(shell::escape_text(bytes)), shell::escape_text(bytes));
 }
 
 std::vector<std::string> shown_bytes() {

@@ -43,17 +43,17 @@ void fuzz_origin(std::string_view input) {
     input.remove_prefix(std::min(input.size(), next.size() + 1));
     return std::string(next);
   };
-  web::request asked{"GET", {"/", {}}, {}, "", {}};
+  ports::request asked{"GET", {"/", {}}, {}, "", {}};
   const auto host = line(), origin = line();
   asked.head.add("Host", host);
   asked.head.add("Origin", origin);
-  const web::origin_rules rules{{"https://console.example"}, {"n1.example"}};
-  if (web::check_origin(rules, asked, false) || origin == "https://console.example") return;
+  const ports::origin_rules rules{{"https://console.example"}, {"n1.example"}};
+  if (ports::check_origin(rules, asked, false) || origin == "https://console.example") return;
   // Accepted requests name this port, and come from its own page.
-  const auto name = web::host_name(host);
+  const auto name = ports::host_name(host);
   KAHUNA_CHECK(name && origin.size() >= host.size(), host, origin);
   KAHUNA_CHECK(name->find_first_not_of("0123456789abcdef.:") == std::string::npos || *name == "localhost" ||
-                   *name == "n1.example" || web::is_same_name(origin, "https://console.example"),
+                   *name == "n1.example" || ports::is_same_name(origin, "https://console.example"),
                host);
 }
 

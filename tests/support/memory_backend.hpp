@@ -21,7 +21,7 @@
 
 namespace kahuna::testing {
 
-class memory_backend final : public web::original::backend {
+class memory_backend final : public ports::original::backend {
  public:
   std::uint64_t now_ms = 1'000'000;
   std::size_t asked = 0;                // operations and lists
@@ -71,12 +71,12 @@ class memory_backend final : public web::original::backend {
   }
 
   // In batches of three keys.
-  web::original::key_batches list(client::list_query what) override {
+  ports::original::key_batches list(client::list_query what) override {
     ++asked;
     if (what.options.as_of == timestamp{}) what.options.as_of = next_stamp();
     const auto left = std::make_shared<std::vector<kv::listed_key>>(listed(what));
     const auto wrong = what.options.after.empty() ? failure : kv::validate(kv::get_request{what.options.after}, {});
-    return {[left, wrong](const web::original::key_batches::came& came) {
+    return {[left, wrong](const ports::original::key_batches::came& came) {
               if (wrong) return came(*wrong);
               const auto end = left->begin() + std::min<std::ptrdiff_t>(3, std::ssize(*left));
               std::vector<kv::listed_key> batch(left->begin(), end);
@@ -86,10 +86,10 @@ class memory_backend final : public web::original::backend {
             [moment = what.options.as_of] { return moment; }};
   }
 
-  void begin(client::transaction_options options, std::function<void(result<web::original::step_sender>)> done) override {
+  void begin(client::transaction_options options, std::function<void(result<ports::original::step_sender>)> done) override {
     begun.push_back(options);
-    done(web::original::step_sender([this, own = std::make_shared<all_keys>(spaces_)](
-                                        const kv::transaction_step& step, const web::original::step_done& answered) {
+    done(ports::original::step_sender([this, own = std::make_shared<all_keys>(spaces_)](
+                                          const kv::transaction_step& step, const ports::original::step_done& answered) {
       std::swap(spaces_, *own);
       auto response = failure ? *failure : std::visit([&](const auto& request) { return answer(request); }, step);
       if (failure || !kv::is_commit(step)) std::swap(spaces_, *own);
@@ -97,7 +97,7 @@ class memory_backend final : public web::original::backend {
     }));
   }
 
-  void with_transactions(web::original::shared_transactions::use use, web::original::step_done done) override {
+  void with_transactions(ports::original::shared_transactions::use use, ports::original::step_done done) override {
     use(*transactions_, done);
   }
   const std::string& user_name() const override { return user; }
@@ -211,8 +211,8 @@ class memory_backend final : public web::original::backend {
   all_keys spaces_;
   std::map<std::string, std::vector<kv::lock_holder>> locks_;
   timestamp last_{};
-  const std::shared_ptr<web::original::open_transactions> transactions_ =
-      std::make_shared<web::original::open_transactions>(thread, nullptr);
+  const std::shared_ptr<ports::original::open_transactions> transactions_ =
+      std::make_shared<ports::original::open_transactions>(thread, nullptr);
 };
 
 }  // namespace kahuna::testing

@@ -12,8 +12,8 @@ namespace kahuna::testing {
 // Returns "GET /path" or "PUT /path +5 last" for each complete request: +N is the body's size, and the connection closes after
 // `last`. "431" is a refusal, "…" an incomplete request.
 inline std::string read_requests(const std::vector<std::string_view>& pieces, std::size_t body_bytes_max = 1 << 20) {
-  using state = web::request_reader::state;
-  web::request_reader reader;
+  using state = ports::request_reader::state;
+  ports::request_reader reader;
   std::string seen;
   const auto add = [&](const std::string& word) { seen += (seen.empty() ? "" : ", ") + word; };
   for (const auto piece : pieces) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/formats/json_keys.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "messages/json/bytes.hpp"

@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/formats/found_keys.hpp"
 #include "client/shell/language/command_lexer.hpp"
 

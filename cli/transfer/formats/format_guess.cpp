@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "cli/shell_names.hpp"
 #include "cli/transfer/formats/csv_heading.hpp"
 #include "cli/transfer/formats/env_keys.hpp"
 #include "cli/transfer/formats/found_keys.hpp"

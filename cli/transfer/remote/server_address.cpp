@@ -1,5 +1,6 @@
 #include "cli/transfer/remote/server_address.hpp"
 
+#include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {

@@ -9,7 +9,7 @@
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -171,4 +171,4 @@ std::string without_commas(std::string_view line) {
   return text;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 #include "client/shell/language/access_language.hpp"
 #include "client/shell/language/argument_reader.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // `what`: "the name of a user".
 bool take_access_name(argument_reader& in, std::string_view what, std::string& name);
@@ -21,4 +21,4 @@ bool take_rates(argument_reader& in, access::rate_limits& limits);
 // Replaces the commas between the rights of `grant` and `revoke` by blanks, which keeps all columns.
 std::string without_commas(std::string_view line);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

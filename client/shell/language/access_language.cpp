@@ -7,7 +7,7 @@
 #include "client/shell/language/shell_language.hpp"
 #include "core/routing/internal_keys.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -81,4 +81,4 @@ bool may_tell_password(std::string_view line) {
   return false;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

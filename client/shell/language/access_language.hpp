@@ -22,7 +22,7 @@
 #include "client/shell/language/command_language.hpp"
 #include "core/access/access_command.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // A password is asked for, and a secret drawn, before the command is sent.
 enum class new_login : std::uint8_t { none, password, secret };
@@ -46,4 +46,4 @@ bool asks_for_password(std::string_view line);
 // Whether the user may have typed a password into the line. Such a line must not be stored or shown again.
 bool may_tell_password(std::string_view line);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

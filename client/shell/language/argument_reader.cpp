@@ -10,7 +10,7 @@
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -198,4 +198,4 @@ std::string one_of(const std::vector<std::string_view>& words) {
   return text;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -14,7 +14,7 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "core/base/ids.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // `is_now`: the present; also for commands without a moment.
 struct moment {
@@ -89,4 +89,4 @@ class argument_reader {
 // "a", "a or b", "a, b or c".
 std::string one_of(const std::vector<std::string_view>& words);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

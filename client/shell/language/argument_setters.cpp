@@ -9,7 +9,7 @@
 #include "core/routing/addressing.hpp"
 #include "core/routing/history_rules.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -301,4 +301,4 @@ bool take_topic(argument_reader& in, command_draft& draft) {
   return !help_on(topic).empty() || in.fail(column, "there is no command or topic " + shown_raw(topic) + "; help lists all");
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -14,7 +14,7 @@
 #include "client/shell/language/argument_reader.hpp"
 #include "client/shell/language/command_table.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns the draft's command, which has this type. A set with `session` counts as a set.
 template <class Command>
@@ -141,4 +141,4 @@ bool take_grants(argument_reader& in, command_draft& draft);
 
 bool take_topic(argument_reader& in, command_draft& draft);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -151,4 +151,4 @@ bool is_value_from_input(const std::vector<std::string>& words, const request& a
   return words.size() > place && words[place] == "-";
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

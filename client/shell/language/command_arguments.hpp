@@ -8,7 +8,7 @@
 #include "client/shell/language/json_request.hpp"
 #include "client/shell/language/shell_language.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns the equivalent line of the shell. Each word stands for itself, so values are stored as the system's shell passed
 // them; a single word with blanks is a complete line. `by` is a key if it does not form a command: `get by`.
@@ -29,4 +29,4 @@ parsed_input parse_request(const json_request& asked);
 // Whether it sets a value from standard input: `set KEY -`.
 bool is_value_from_input(const std::vector<std::string>& words, const request& asked);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

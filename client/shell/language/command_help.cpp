@@ -9,7 +9,7 @@
 #include "client/shell/language/program_commands.hpp"
 #include "client/shell/output/cluster_report.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -143,4 +143,4 @@ std::string help_on(std::string_view topic) {
   return text;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // One line per command, by groups.
 std::string help_overview();
@@ -13,4 +13,4 @@ std::string help_overview();
 // is neither.
 std::string help_on(std::string_view topic);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -58,7 +58,7 @@
 #include "core/api/operation.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 struct change_plan;
 }
 
@@ -127,7 +127,7 @@ struct undo_command {
   std::string name{};  // of the key, bucket or prefix; an empty prefix is every key
   timestamp as_of{};
   bool is_confirmed = false;                             // `yes` was said
-  std::shared_ptr<const cli::change_plan> plan{};  // what was shown, and is to be written now
+  std::shared_ptr<const shell::change_plan> plan{};  // what was shown, and is to be written now
   durability space = durability::persistent;
   timestamp shown{};           // write only what differed at this moment, as an answer has told; 0: what differs now
   std::uint32_t keys_max = 0;  // refused if more differ; 0: any number

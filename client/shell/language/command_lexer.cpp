@@ -8,7 +8,7 @@
 #include "core/base/text/utf16.hpp"
 #include "core/base/text/utf8.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -283,4 +283,4 @@ token lexer::quoted() {
   }
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 enum class token_kind : std::uint8_t { word, quoted, equals, end, bad };
 
@@ -58,4 +58,4 @@ std::string quote(std::string_view text);
 std::string shown(char c);
 std::string shown(std::string_view word);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

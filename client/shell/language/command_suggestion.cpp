@@ -8,7 +8,7 @@
 #include "client/shell/language/command_table.hpp"
 #include "core/base/text/nearest_word.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -152,4 +152,4 @@ std::string guess_for(std::string_view word) {
   return near.empty() ? "; help lists all" : "; did you mean " + std::string(near) + "?";
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns "; did you mean get?" or a longer hint; empty if nothing is similar.
 std::string guess_for(std::string_view word);
@@ -12,4 +12,4 @@ std::string guess_for(std::string_view word);
 // The same for the word after `user` and `role`, in lower case.
 std::string_view guess_for_verb(std::string_view word);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -8,7 +8,7 @@
 #include "client/shell/language/script_arguments.hpp"
 #include "core/routing/partition_map.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -394,4 +394,4 @@ const std::vector<command_row>& all_commands() {
   return all;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

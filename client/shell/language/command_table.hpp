@@ -12,7 +12,7 @@
 
 #include "client/shell/language/shell_language.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 class argument_reader;
 
@@ -77,4 +77,4 @@ const std::vector<command_row>& command_table();
 // The table with the twins as rows of their own.
 const std::vector<command_row>& all_commands();
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

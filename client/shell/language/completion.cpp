@@ -8,7 +8,7 @@
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/language/help_topics.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -209,4 +209,4 @@ std::string argument_hint(std::string_view line) {
   return is_at_word || usage.empty() ? usage : usage.substr(1);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

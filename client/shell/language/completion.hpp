@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // The keywords that the last word of `line` could become, or, after a blank, that could stand there; sorted. None where a
 // key, a value or a number stands, in quotes and in comments, or where the line fits no command.
@@ -15,4 +15,4 @@ std::vector<std::string> completions(std::string_view line);
 // after the first option.
 std::string argument_hint(std::string_view line);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -138,4 +138,4 @@ const help_topic_row* find_help_topic(std::string_view word) {
   return nullptr;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -5,7 +5,7 @@
 #include <span>
 #include <string_view>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct help_topic_row {
   std::string_view name;
@@ -20,4 +20,4 @@ std::span<const help_topic_row> help_topics();
 // The topic that has this word as its name or as a synonym, in the singular or the plural; null: there is none.
 const help_topic_row* find_help_topic(std::string_view word);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -6,7 +6,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/reader.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -116,4 +116,4 @@ std::variant<json_request, malformed_request> read_json_request(std::string_view
   return reader.take();
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

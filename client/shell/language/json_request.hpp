@@ -21,7 +21,7 @@
 
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct json_request {
   json::value id = nullptr;  // null: none
@@ -39,4 +39,4 @@ bool is_json_request(std::string_view line);
 
 std::variant<json_request, malformed_request> read_json_request(std::string_view line);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

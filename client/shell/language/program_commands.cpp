@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -110,4 +110,4 @@ const std::vector<program_row>& program_rows() {
   return rows;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 
 #include "client/shell/language/command_table.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct program_row {
   command_row row;           // has only the parts that help shows
@@ -16,4 +16,4 @@ struct program_row {
 
 const std::vector<program_row>& program_rows();
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

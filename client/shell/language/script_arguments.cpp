@@ -10,7 +10,7 @@
 
 #include "client/shell/language/argument_setters.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -110,4 +110,4 @@ bool take_atomic_commands(argument_reader& in, command_draft& draft) {
   return is_taken;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

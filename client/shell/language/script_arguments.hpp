@@ -4,7 +4,7 @@
 #include "client/shell/language/argument_reader.hpp"
 #include "client/shell/language/command_table.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 bool take_script_text(argument_reader& in, command_draft& draft);
 
@@ -14,4 +14,4 @@ bool take_script_parameters(argument_reader& in, command_draft& draft);
 // Takes commands in quotes up to the end of the line.
 bool take_atomic_commands(argument_reader& in, command_draft& draft);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

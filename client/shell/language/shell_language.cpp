@@ -15,7 +15,7 @@
 #include "client/shell/language/command_suggestion.hpp"
 #include "core/base/text/plain_expiry.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -277,14 +277,14 @@ parsed_input parse_input(std::string_view line, std::uint64_t now_ms) {
   return line_parser(line, now_ms).run();
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell
 
 namespace kahuna::kv {
 
 parsed_line parse_line(std::string_view line, std::uint64_t now_ms) {
-  auto parsed = cli::parse_input(line, now_ms);
+  auto parsed = shell::parse_input(line, now_ms);
   if (auto* wrong = std::get_if<syntax_error>(&parsed)) return std::move(*wrong);
-  auto* asked = std::get_if<cli::request>(&parsed);
+  auto* asked = std::get_if<shell::request>(&parsed);
   if (auto* said = asked != nullptr ? std::get_if<statement>(asked) : nullptr) return std::move(*said);
   if (std::holds_alternative<std::monostate>(parsed)) return std::monostate{};
   return syntax_error{1, "expected a command on keys, locks or transactions"};

@@ -31,7 +31,7 @@
 #include "core/routing/leader_setting.hpp"
 #include "messages/wall_clock.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top, verify, promote };
 
@@ -84,4 +84,4 @@ std::string doubt_about_text(std::string_view word, std::string_view label);
 // `line` is one line without its newline. `now_ms`: the Unix time from which "5m ago" counts.
 parsed_input parse_input(std::string_view line, std::uint64_t now_ms = unix_now_ms());
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

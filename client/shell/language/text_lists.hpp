@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // "n1, n2".
 inline std::string joined(const std::vector<std::string>& names, std::string_view separator = ", ") {
@@ -20,4 +20,4 @@ inline std::string counted(std::size_t count, const std::string& what) {
   return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -9,7 +9,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/access.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -314,4 +314,4 @@ void put_access(json::value& object, const access_answer& a) {
   }
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

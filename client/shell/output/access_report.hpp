@@ -12,7 +12,7 @@
 #include "core/base/errc.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct access_answer {
   access_order order;
@@ -52,4 +52,4 @@ std::string_view advice_for(errc code);
 // Appends the answer's fields.
 void put_access(json::value& object, const access_answer& a);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

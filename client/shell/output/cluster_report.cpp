@@ -16,7 +16,7 @@
 #include "client/shell/output/output.hpp"
 #include "client/shell/output/overview_report.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -530,4 +530,4 @@ std::string start_command(const std::string& name, const std::string& address, c
          (is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

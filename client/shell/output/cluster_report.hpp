@@ -9,7 +9,7 @@
 #include "client/cluster_overview.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // What a cell or line is about, for colours.
 enum class tone { plain, heading, good, warning, bad, faint };
@@ -75,4 +75,4 @@ void put_status(json::value& object, const client::cluster_overview& overview);
 void put_settings(json::value& object, const routing::history_setting& history, const routing::leader_setting& leaders);
 void put_partition(json::value& object, const client::partition_overview& partition);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -4,7 +4,7 @@
 
 #include "client/shell/language/text_lists.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -112,4 +112,4 @@ verdict judge(const client::cluster_overview& overview) {
   return {tone::good, "healthy", "healthy: every node answers and " + leaders_text};
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

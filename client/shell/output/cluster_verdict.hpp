@@ -8,7 +8,7 @@
 #include "client/cluster_overview.hpp"
 #include "client/shell/output/cluster_report.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 std::size_t partitions_without_leader(const client::cluster_overview& overview);
 // Whether a partition has no leader, and no planned change explains that.
@@ -23,4 +23,4 @@ bool is_restoring(const client::cluster_overview& overview);
 // Whether the cluster is a standby that can be promoted once it has written its present backup.
 bool is_working_standby(const client::cluster_overview& overview);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -7,7 +7,7 @@
 #include "client/shell/output/cluster_report.hpp"
 #include "messages/json/transactions.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -75,4 +75,4 @@ bool serves_nothing(const client::cluster_overview& overview) {
                       [](const auto& partition) { return partition.leader || partition.is_between_leaders; });
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -4,7 +4,7 @@
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Whether the answer is negative: `not set`, `not found`, `busy`, `not held`, `free` and similar, or a `status` with unserved
 // partitions. Errors do not count.
@@ -23,4 +23,4 @@ bool is_refused_write(const request& asked, const outcome& what);
 // Whether no partition has a leader, or is about to get one by a planned change.
 bool serves_nothing(const client::cluster_overview& overview);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -10,7 +10,7 @@
 #include "messages/json/answers.hpp"
 #include "messages/json/coordination.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -110,4 +110,4 @@ void put_sessions(json::value& object, const std::vector<client::listed_session>
   object["items"] = std::move(items);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

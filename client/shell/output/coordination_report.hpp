@@ -7,7 +7,7 @@
 #include "client/coordination_lists.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // One line for each holder and each waiting claim, beginning with the lock's name.
 std::string lock_lines(const client::lock_list& list);
@@ -17,4 +17,4 @@ void put_locks(json::value& object, const client::lock_list& list);
 std::string session_lines(const std::vector<client::listed_session>& sessions);
 void put_sessions(json::value& object, const std::vector<client::listed_session>& sessions);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

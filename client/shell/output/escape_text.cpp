@@ -2,7 +2,7 @@
 #include "client/shell/output/output.hpp"
 #include "core/base/text/utf8.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 std::string escape_text(std::string_view bytes, backslash treatment) {
   static constexpr std::string_view digits = "0123456789abcdef";
@@ -34,4 +34,4 @@ std::string escape_text(std::string_view bytes, backslash treatment) {
   return text;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -12,7 +12,7 @@
 #include "core/routing/history_pressure.hpp"
 #include "core/routing/history_rules.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -162,4 +162,4 @@ void put_history_usage(json::value& object, const client::cluster_overview& over
   }
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

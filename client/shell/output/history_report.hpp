@@ -7,7 +7,7 @@
 #include "client/cluster_overview.hpp"
 #include "client/shell/output/cluster_report.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // The rows of `status`: one for the keys without a rule, and one for each rule. The default rules of the Redis databases are
 // left out while they govern no data.
@@ -26,4 +26,4 @@ std::string warning_on_backups(const client::cluster_overview& overview);
 
 void put_history_usage(json::value& object, const client::cluster_overview& overview);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -15,7 +15,7 @@
 #include "messages/json/coordination.hpp"
 #include "messages/json/transactions.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -568,4 +568,4 @@ std::string format_duration(std::uint64_t ms) {
   return std::to_string(ms / unit->first) + unit->second + (rest == 0 ? "" : " " + std::to_string(rest) + smaller->second);
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

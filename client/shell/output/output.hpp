@@ -24,7 +24,7 @@
 #include "core/base/errc.hpp"
 #include "core/api/operation.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 enum class output_format : std::uint8_t { console, json };
 
@@ -293,4 +293,4 @@ std::string format_duration(std::uint64_t ms);
 enum class backslash : std::uint8_t { doubled, kept };
 std::string escape_text(std::string_view bytes, backslash treatment = backslash::doubled);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -12,7 +12,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/node_report.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -135,4 +135,4 @@ void put_status_lines(json::value& object, const client::cluster_overview& overv
   }
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -9,7 +9,7 @@
 #include "client/shell/output/cluster_report.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Whether a member has reported its resources. Members that are down or run an older release have not.
 bool has_resources(const client::cluster_overview& overview);
@@ -29,4 +29,4 @@ void put_progress_of_rows(json::value& object, const client::cluster_overview& o
 // Puts the field `lines`, with what `status` prints above its verdict.
 void put_status_lines(json::value& object, const client::cluster_overview& overview);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

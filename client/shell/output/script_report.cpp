@@ -11,7 +11,7 @@
 #include "client/shell/output/value_text.hpp"
 #include "messages/json/transactions.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -113,4 +113,4 @@ std::string atomic_lines(const atomic_answer& given, bool is_coloured) {
   return lines;
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

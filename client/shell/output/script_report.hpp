@@ -6,7 +6,7 @@
 
 #include "client/shell/output/output.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns the answer's line without its time: `committed [1, "a"]`. Requires that the script is valid and has not failed.
 std::string script_line(const kv::script_response& response);
@@ -24,4 +24,4 @@ std::string remark_lines(const kv::script_response& response);
 // Returns a line for each operation of a committed transaction, or else the line of the write that was refused.
 std::string atomic_lines(const atomic_answer& given, bool is_coloured);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -10,7 +10,7 @@
 #include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 namespace {
 
@@ -140,4 +140,4 @@ void put_top(json::value& object, const top_answer& top) {
     object["slowest"].push_back(object_of(top.load.slowest[i], top.slowest_at[i]));
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

@@ -9,7 +9,7 @@
 #include "core/api/load_report.hpp"
 #include "messages/json/bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 struct top_answer {
   kv::load_report load{};                 // of all nodes together
@@ -31,4 +31,4 @@ std::string top_closing(const top_answer& top);
 // Appends the answer's fields.
 void put_top(json::value& object, const top_answer& top);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

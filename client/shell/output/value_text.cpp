@@ -7,7 +7,7 @@
 #include "client/shell/output/output.hpp"
 #include "core/redis/storage.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 std::string quoted_text(std::string_view bytes) {
   std::string text = "\"";
@@ -23,4 +23,4 @@ std::optional<std::string> hash_text(const shared_bytes& value) {
   return "hash {" + joined(pairs) + "}";
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

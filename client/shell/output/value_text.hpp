@@ -7,7 +7,7 @@
 
 #include "core/base/shared_bytes.hpp"
 
-namespace kahuna::cli {
+namespace kahuna::shell {
 
 // Returns the bytes in double quotes, with escapes.
 std::string quoted_text(std::string_view bytes);
@@ -15,4 +15,4 @@ std::string quoted_text(std::string_view bytes);
 // Returns `hash {"name": "Ann", "plan": "premium"}`. nullopt: the value is no hash of the Redis port.
 std::optional<std::string> hash_text(const shared_bytes& value);
 
-}  // namespace kahuna::cli
+}  // namespace kahuna::shell

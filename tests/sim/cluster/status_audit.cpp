@@ -66,7 +66,7 @@ void cluster_simulation::audit_status() {
     if (is_answering(*one)) replies.push_back(view_of(*one));
   if (replies.empty()) return;
   const auto overview = kahuna::client::merge_views(*map, replies);
-  const auto verdict = cli::judge(overview);
+  const auto verdict = shell::judge(overview);
   for (const auto& partition : overview.partitions) {
     const auto fail = [&](const std::string& what) {
       throw violation("status: partition " + std::to_string(partition.id) + what + "; the verdict is \"" + verdict.text + '"' +

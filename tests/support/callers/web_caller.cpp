@@ -24,9 +24,9 @@ std::string decoded(std::string_view text, bool is_query) {
 
 }  // namespace
 
-web::target web_caller::read(std::string_view written) {
+ports::target web_caller::read(std::string_view written) {
   const auto mark = std::min(written.find('?'), written.size());
-  web::target target{decoded(written.substr(0, mark), false), {}};
+  ports::target target{decoded(written.substr(0, mark), false), {}};
   for (auto rest = written.substr(std::min(mark + 1, written.size())); !rest.empty();) {
     const auto end = std::min(rest.find('&'), rest.size());
     const auto one = rest.substr(0, end);
@@ -37,9 +37,9 @@ web::target web_caller::read(std::string_view written) {
   return target;
 }
 
-web::request web_caller::request_of(std::string_view arguments) {
+ports::request web_caller::request_of(std::string_view arguments) {
   auto said = read_curl(arguments);
-  web::request asked;
+  ports::request asked;
   asked.method = std::move(said.method);
   asked.asks_for = read(said.target);
   for (auto& [name, value] : said.head) asked.head.add(std::move(name), std::move(value));

@@ -21,7 +21,7 @@
 namespace kahuna::testing {
 
 // The caller of run_until() is the server's thread.
-class waiting_executor final : public web::executor {
+class waiting_executor final : public ports::executor {
  public:
   void post(task what) override {
     const std::lock_guard guard(mutex_);
@@ -83,25 +83,25 @@ class waiting_executor final : public web::executor {
 class web_caller {
  public:
   explicit web_caller(const std::string& endpoint) {
-    web::common::front_settings settings;
+    ports::common::front_settings settings;
     settings.cluster.endpoints = {endpoint};
     settings.cluster.system = &system_;
     settings.level = [] { return format_level_max; };
-    door_ = std::make_unique<web::api::api_door>(std::make_shared<web::common::front>(std::move(settings), thread_));
+    door_ = std::make_unique<ports::api::api_door>(std::make_shared<ports::common::front>(std::move(settings), thread_));
   }
   ~web_caller() { door_.reset(); }
   web_caller(const web_caller&) = delete;
   web_caller& operator=(const web_caller&) = delete;
 
-  std::shared_ptr<web_answer> begin(web::request asked) { return testing::ask(*door_, std::move(asked)); }
+  std::shared_ptr<web_answer> begin(ports::request asked) { return testing::ask(*door_, std::move(asked)); }
 
   // Returns the answer, or the part that came in time.
-  web_answer ask(web::request asked, std::chrono::milliseconds timeout = std::chrono::seconds(20)) {
+  web_answer ask(ports::request asked, std::chrono::milliseconds timeout = std::chrono::seconds(20)) {
     const auto answer = begin(std::move(asked));
     run_until([&] { return answer->is_ended; }, *answer, timeout);
     return *answer;
   }
-  web_answer ask(const std::string& method, const std::string& target, std::string body = {}, web::fields head = {}) {
+  web_answer ask(const std::string& method, const std::string& target, std::string body = {}, ports::fields head = {}) {
     return ask({method, read(target), std::move(head), std::move(body), {}});
   }
   // As `curl ARGUMENTS` asks (tests/support/callers/curl.hpp).
@@ -117,8 +117,8 @@ class web_caller {
         timeout);
   }
 
-  static web::target read(std::string_view written);
-  static web::request request_of(std::string_view arguments);
+  static ports::target read(std::string_view written);
+  static ports::request request_of(std::string_view arguments);
 
  private:
   struct system_config : caf::actor_system_config {
@@ -131,7 +131,7 @@ class web_caller {
   system_config config_;
   caf::actor_system system_{config_};
   waiting_executor thread_;
-  std::unique_ptr<web::api::api_door> door_;
+  std::unique_ptr<ports::api::api_door> door_;
 };
 
 }  // namespace kahuna::testing

@@ -20,7 +20,7 @@ namespace kahuna::testing {
 class web_answer {
  public:
   int status = 0;  // 0: no answer yet
-  web::fields head{};
+  ports::fields head{};
   std::string body{};  // of a stream: received so far
   bool is_ended = false;
   bool is_cut_off = false;  // ended before the answer was complete
@@ -47,9 +47,9 @@ class web_answer {
   bool has_left_ = false;
 };
 
-class memory_exchange final : public web::exchange {
+class memory_exchange final : public ports::exchange {
  public:
-  memory_exchange(web::request asked, std::shared_ptr<web_answer> answer)
+  memory_exchange(ports::request asked, std::shared_ptr<web_answer> answer)
       : exchange(std::move(asked)), answer_(std::move(answer)) {}
 
   ~memory_exchange() override { abandon(); }
@@ -66,14 +66,14 @@ class memory_exchange final : public web::exchange {
     answer_->is_ended = true;
   }
 
-  void answer(int status, web::fields head, std::string body) override {
+  void answer(int status, ports::fields head, std::string body) override {
     if (is_over() || answer_->status != 0) return;
     begin(status, std::move(head));
     answer_->body = std::move(body);
     end();
   }
 
-  void begin(int status, web::fields head) override {
+  void begin(int status, ports::fields head) override {
     if (is_over() || answer_->status != 0) return;
     answer_->status = status;
     answer_->head = std::move(head);
@@ -104,7 +104,7 @@ class memory_exchange final : public web::exchange {
 };
 
 // Hands a request to a door like the server.
-inline std::shared_ptr<web_answer> ask(web::door& door, web::request asked) {
+inline std::shared_ptr<web_answer> ask(ports::door& door, ports::request asked) {
   auto answer = std::make_shared<web_answer>();
   KAHUNA_CHECK(door.takes(asked), asked.path());
   door.serve(std::make_shared<memory_exchange>(std::move(asked), answer));
@@ -112,7 +112,7 @@ inline std::shared_ptr<web_answer> ask(web::door& door, web::request asked) {
 }
 
 // Runs everything in the test's thread, workers' jobs too.
-class manual_executor final : public web::executor {
+class manual_executor final : public ports::executor {
  public:
   void post(task what) override { posted_.push_back(std::move(what)); }
 

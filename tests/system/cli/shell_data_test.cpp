@@ -582,7 +582,7 @@ CAF_TEST(the examples for programs in the manual work) {
 CAF_TEST(single commands run without a terminal) {
   auto connection = kahuna::client::client::connect({.endpoints = {nodes.endpoint(1)}});
   CAF_REQUIRE(connection);
-  const auto run = [&](const std::string& text) { return kahuna::cli::run_command(*connection, text, {.keys_max = 2}); };
+  const auto run = [&](const std::string& text) { return kahuna::shell::run_command(*connection, text, {.keys_max = 2}); };
   const auto told = [&](const std::string& text) {
     auto object = run(text).json();
     for (const auto* field : {"elapsed_ms", "modified"}) object.erase(field);

@@ -132,7 +132,7 @@ CAF_TEST(the examples in the pages about the API get the documented answers) {
 }
 
 CAF_TEST(clients of the original Kahuna share keys and locks with others) {
-  namespace original = kahuna::web::original;
+  namespace original = kahuna::ports::original;
   const auto port = nodes.http_port(1);
   // A stream as the C# client has it, with one item.
   const original::set_request set{{}, {"from/stream"}, "1", {}, 0, 0, 0, original::durability::persistent};
@@ -394,7 +394,7 @@ CAF_TEST(every example of the description gets the described answer) {
     return shape(shape, answer, "");
   };
   const auto port = nodes.http_port(1);
-  for (const auto& example : kahuna::web::api::examples()) {
+  for (const auto& example : kahuna::ports::api::examples()) {
     if (example.path == "/v1/login") continue;  // on the secured cluster below
     auto command = with_room(std::string(example.command));
     for (const auto& [said, here] : known)
@@ -487,7 +487,7 @@ CAF_TEST_FIXTURE_SCOPE_END()
 CAF_TEST(on a secured cluster users can do only what was granted) {
   secured_cluster secured;
   auto& admin = secured.admin();
-  const auto& examples = kahuna::web::api::examples();
+  const auto& examples = kahuna::ports::api::examples();
   const auto login_example =
       std::find_if(examples.begin(), examples.end(), [](const auto& example) { return example.path == "/v1/login"; });
   CAF_REQUIRE(login_example != examples.end());

@@ -36,7 +36,7 @@ int status_of(int port, const std::string& path) {
 }
 
 // Probes that waited for a silent connection would take longer.
-const milliseconds at_once = time_limit(kahuna::web::connection_times().head_max * 4 / 5);
+const milliseconds at_once = time_limit(kahuna::ports::connection_times().head_max * 4 / 5);
 
 constexpr milliseconds timeout(40'000);
 
@@ -80,9 +80,9 @@ struct https_port {
     sources.metrics = [] { return std::string("figures\n"); };
     sources.pace = [] { return kahuna::pace_reading{}; };
     sources.access = users;
-    std::vector<std::unique_ptr<kahuna::web::door>> doors;
+    std::vector<std::unique_ptr<kahuna::ports::door>> doors;
     doors.push_back(std::make_unique<kahuna::node::node_door>(server.thread(), std::move(sources)));
-    kahuna::web::server_options options;
+    kahuna::ports::server_options options;
     options.times.head_max = options.times.idle_max;  // longer than `at_once` on any machine
     options.certificates = files;
     options.is_plain_allowed = is_plain_allowed;
@@ -93,7 +93,7 @@ struct https_port {
   const std::string password = "a long password";
   const std::string secret{kahuna::security::make_secret().view()};
   std::shared_ptr<kahuna::security::certificate_files> files;
-  kahuna::web::web_system server{2, kahuna::silent_log()};
+  kahuna::ports::web_system server{2, kahuna::silent_log()};
 };
 
 // The status; 0: the server was not trusted.

@@ -30,7 +30,7 @@ constexpr std::size_t long_bytes = 16'000'000;
 constexpr auto timeout = 30s;
 
 // No caller's time ends during a test.
-constexpr web::connection_times no_limits{1h, 1h, 1h, 1h, 1h};
+constexpr ports::connection_times no_limits{1h, 1h, 1h, 1h, 1h};
 
 struct figures {
   std::atomic<int> left{0};
@@ -40,16 +40,16 @@ struct figures {
 };
 
 // Answers by the path.
-class trial_door final : public web::door {
+class trial_door final : public ports::door {
  public:
-  trial_door(web::executor& thread, figures& seen) : thread_(thread), seen_(seen) {}
+  trial_door(ports::executor& thread, figures& seen) : thread_(thread), seen_(seen) {}
 
   std::string_view name() const override { return "trial"; }
-  bool takes(const web::request& head) const override { return head.path() != "/nowhere"; }
-  std::size_t body_bytes_max(const web::request&) const override { return 100'000; }
-  bool is_for_any_site(const web::request& head) const override { return head.path() == "/health"; }
+  bool takes(const ports::request& head) const override { return head.path() != "/nowhere"; }
+  std::size_t body_bytes_max(const ports::request&) const override { return 100'000; }
+  bool is_for_any_site(const ports::request& head) const override { return head.path() == "/health"; }
 
-  void serve(std::shared_ptr<web::exchange> asking) override {
+  void serve(std::shared_ptr<ports::exchange> asking) override {
     const auto path = asking->asked().path();
     if (path == "/throw") throw std::runtime_error("a defect");
     if (path == "/drop") return;
@@ -103,34 +103,34 @@ class trial_door final : public web::door {
 
  private:
   // The exchange owns its writer until the caller leaves, as that of a watch does.
-  void write_until_failure(const std::shared_ptr<web::exchange>& asking) {
+  void write_until_failure(const std::shared_ptr<ports::exchange>& asking) {
     asking->begin(200, {});
-    const auto output = std::make_shared<web::common::stream_writer>(asking, thread_, nullptr);
+    const auto output = std::make_shared<ports::common::stream_writer>(asking, thread_, nullptr);
     asking->when_left([this, output] { ++seen_.left; });
     output->write({[] { return "first"; }});
     output->write({[]() -> std::string { throw std::bad_alloc(); }, long_bytes});
     output->write({[] { return "after the gap"; }});
   }
 
-  void write(std::shared_ptr<web::exchange> asking, std::size_t bytes) {
+  void write(std::shared_ptr<ports::exchange> asking, std::size_t bytes) {
     ++seen_.pieces;
     auto& to = *asking;
     to.write(std::string(bytes, 'x'), [this, bytes, asking = std::move(asking)] { write(asking, bytes); });
   }
 
-  web::executor& thread_;
+  ports::executor& thread_;
   figures& seen_;
-  std::vector<web::executor::timer> timers_;
-  std::shared_ptr<web::exchange> until_drained_;
-  std::vector<std::shared_ptr<web::exchange>> kept_;  // until /hold
+  std::vector<ports::executor::timer> timers_;
+  std::shared_ptr<ports::exchange> until_drained_;
+  std::vector<std::shared_ptr<ports::exchange>> kept_;  // until /hold
 };
 
 struct fixture {
-  explicit fixture(web::server_options options = {}) {
+  explicit fixture(ports::server_options options = {}) {
     auto listening = messages::listen_on("127.0.0.1", static_cast<std::uint16_t>(port));
     CAF_REQUIRE(listening.has_value());
     options.answered = [this](std::string_view, int) { ++answered; };
-    std::vector<std::unique_ptr<web::door>> doors;
+    std::vector<std::unique_ptr<ports::door>> doors;
     doors.push_back(std::make_unique<trial_door>(system.thread(), seen));
     system.serve(*listening, options, std::move(doors));
   }
@@ -151,7 +151,7 @@ struct fixture {
   int port = free_port();
   figures seen;
   std::atomic<int> answered{0};
-  web::web_system system{1, silent_log()};
+  ports::web_system system{1, silent_log()};
 };
 
 std::string get(const std::string& path, const std::string& more = "Connection: close\r\n") {
@@ -318,7 +318,7 @@ CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(a caller is answered when streams have taken all places) {
   constexpr int places = 8;
-  web::server_options options;
+  ports::server_options options;
   options.connections_max = places;
   options.times = no_limits;
   const fixture server(std::move(options));
@@ -339,7 +339,7 @@ CAF_TEST(a caller is answered when streams have taken all places) {
 }
 
 CAF_TEST(callers are answered while hundreds of connections are stuck) {
-  web::server_options options;
+  ports::server_options options;
   options.times = no_limits;
   const fixture server(std::move(options));
   std::vector<tcp_socket> kept;
@@ -365,17 +365,17 @@ CAF_TEST(callers are answered while hundreds of connections are stuck) {
 
 CAF_TEST(slow callers are disconnected after their time) {
   // One short time each: a busy machine may pause a caller before its next bytes.
-  const auto with_short = [](std::chrono::milliseconds web::connection_times::* time) {
-    web::server_options options;
+  const auto with_short = [](std::chrono::milliseconds ports::connection_times::* time) {
+    ports::server_options options;
     options.times = no_limits;
     options.times.*time = 300ms;
     return options;
   };
-  CAF_CHECK(fixture(with_short(&web::connection_times::head_max)).ask("GET / HT").starts_with("HTTP/1.1 408 "));
-  CAF_CHECK(fixture(with_short(&web::connection_times::body_max))
+  CAF_CHECK(fixture(with_short(&ports::connection_times::head_max)).ask("GET / HT").starts_with("HTTP/1.1 408 "));
+  CAF_CHECK(fixture(with_short(&ports::connection_times::body_max))
                 .ask("PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nx")
                 .starts_with("HTTP/1.1 408 "));
-  const fixture server(with_short(&web::connection_times::idle_max));
+  const fixture server(with_short(&ports::connection_times::idle_max));
   auto served = server.connect();
   CAF_REQUIRE(served.send(get("/wait")));
   CAF_CHECK(server.connect().is_closed_within(timeout));

@@ -129,7 +129,8 @@ CAF_TEST(every include points downwards) {
 
 CAF_TEST(a file has the namespace of its folder or of one above) {
   // core/base has the common names. The others have names of the first release, or extend the namespaces of the types that they encode.
-  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "client/shell/",
+  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "client/shell/language/command_language.",
+                                            "client/shell/language/shell_language.cpp",
                                             "messages/wall_clock.hpp", "persistence/entry_codec.cpp", "actors/node_codec.cpp"};
   for (const auto& file : product_files()) {
     if (std::ranges::any_of(exceptions, [&](const auto& begin) { return file.string().starts_with(begin); })) continue;
@@ -137,8 +138,6 @@ CAF_TEST(a file has the namespace of its folder or of one above) {
     std::string name;
     for (const auto& line : lines_of((KAHUNA_SOURCE_DIR / file).c_str()))
       if (line.starts_with("namespace kahuna")) name = line.substr(0, line.find(" {")).substr(line.find_last_of(": ", line.find(" {") - 1) + 1);
-    // The first release had ports/ under that name.
-    if (name == "web") name = "ports";
     if (!name.empty() && std::find(file.begin(), file.end(), name) == file.end()) CAF_ERROR(file.string() << " has the namespace " << name);
   }
 }

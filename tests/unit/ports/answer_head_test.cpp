@@ -3,7 +3,7 @@
 #include "ports/answer_head.hpp"
 #include "caf/test/unit_test.hpp"
 
-using namespace kahuna::web;
+using namespace kahuna::ports;
 
 CAF_TEST(a head says how long the body is) {
   const auto date = http_date(1'766'391'300);

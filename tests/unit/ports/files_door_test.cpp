@@ -7,8 +7,8 @@
 using namespace kahuna;
 
 CAF_TEST(files are served with their type and security headers) {
-  web::files_door door("console", {{"index.html", "<p>"}, {"lib/app.js", "1"}, {"lib/index.html", "<b>"}, {"data", "x"}});
-  const auto get = [&](const std::string& path, const web::fields& head = {}) {
+  ports::files_door door("console", {{"index.html", "<p>"}, {"lib/app.js", "1"}, {"lib/index.html", "<b>"}, {"data", "x"}});
+  const auto get = [&](const std::string& path, const ports::fields& head = {}) {
     return testing::ask(door, {"GET", {path, {}}, head, "", {}});
   };
   const auto type = [&](const std::string& path) { return std::string(get(path)->head.find("Content-Type").value_or("")); };

@@ -7,7 +7,7 @@
 #include "caf/test/unit_test.hpp"
 #include "tests/support/callers/grpc_client.hpp"
 
-using namespace kahuna::web;
+using namespace kahuna::ports;
 using kahuna::testing::framed;
 using kahuna::testing::grpc_client;
 

@@ -27,7 +27,7 @@ struct installed_site {
   installed_site(const installed_site&) = delete;
   installed_site& operator=(const installed_site&) = delete;
 
-  std::shared_ptr<testing::web_answer> get(const std::string& path, const web::fields& head = {}) {
+  std::shared_ptr<testing::web_answer> get(const std::string& path, const ports::fields& head = {}) {
     auto answer = testing::ask(door, {"GET", {path, {}}, head, "", {}});
     thread.run();
     return answer;
@@ -35,7 +35,7 @@ struct installed_site {
 
   std::filesystem::path top = std::filesystem::temp_directory_path() / ("kahuna-manual-" + std::to_string(::getpid()));
   testing::manual_executor thread;
-  web::manual_door door{thread, top / "html"};
+  ports::manual_door door{thread, top / "html"};
 };
 
 }  // namespace

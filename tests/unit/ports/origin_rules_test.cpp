@@ -3,7 +3,7 @@
 #include "ports/origin_rules.hpp"
 #include "caf/test/unit_test.hpp"
 
-using namespace kahuna::web;
+using namespace kahuna::ports;
 
 namespace {
 

@@ -124,11 +124,11 @@ CAF_TEST(all chunks count towards the size of a body) {
 }
 
 CAF_TEST(a caller may wait until it is told to continue) {
-  web::request_reader reader;
+  ports::request_reader reader;
   reader.read(put + "Expect: 100-Continue\r\nContent-Length: 2\r\n\r\n");
-  CAF_REQUIRE(reader.now() == web::request_reader::state::decided);
+  CAF_REQUIRE(reader.now() == ports::request_reader::state::decided);
   CAF_CHECK(reader.is_awaiting_continue());
-  CAF_CHECK(reader.allow_body(2) == web::request_reader::state::body);
+  CAF_CHECK(reader.allow_body(2) == ports::request_reader::state::body);
   reader.read("hi");
   CAF_CHECK_EQUAL(reader.take().body, "hi");
   reader.read(put + "Expect: 100-continue\r\nContent-Length: 2\r\n\r\nhi");
@@ -136,14 +136,14 @@ CAF_TEST(a caller may wait until it is told to continue) {
 }
 
 CAF_TEST(a request has its fields and its query) {
-  web::request_reader reader;
+  ports::request_reader reader;
   reader.read(
       "GET /v1/keys/a%20b+c?ephemeral&cmp=1%3D1&cmp=&=x&&a+b=%2B HTTP/1.1\r\nHost: n1\r\nX-Empty:\r\nX-Two:  a b \r\n\r\n");
   reader.allow_body(0);
   const auto asked = reader.take();
   CAF_CHECK_EQUAL(asked.path(), "/v1/keys/a b+c");
-  const std::vector<web::field> query{{"ephemeral", ""}, {"cmp", "1=1"}, {"cmp", ""}, {"", "x"}, {"a b", "+"}};
+  const std::vector<ports::field> query{{"ephemeral", ""}, {"cmp", "1=1"}, {"cmp", ""}, {"", "x"}, {"a b", "+"}};
   CAF_CHECK(asked.asks_for.query == query);
-  const web::fields head{{"Host", "n1"}, {"X-Empty", ""}, {"X-Two", "a b"}};
+  const ports::fields head{{"Host", "n1"}, {"X-Empty", ""}, {"X-Two", "a b"}};
   CAF_CHECK(asked.head == head);
 }

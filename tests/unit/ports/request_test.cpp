@@ -9,16 +9,16 @@ using namespace std::chrono_literals;
 namespace {
 
 // Counts to three, a second apart, while the caller reads.
-class counting_door final : public web::door {
+class counting_door final : public ports::door {
  public:
-  explicit counting_door(web::executor& thread) : thread_(thread) {}
+  explicit counting_door(ports::executor& thread) : thread_(thread) {}
 
   std::string_view name() const override { return "counting"; }
-  bool takes(const web::request& head) const override { return head.path() == "/count"; }
-  std::size_t body_bytes_max(const web::request&) const override { return 0; }
-  bool is_for_any_site(const web::request&) const override { return false; }
+  bool takes(const ports::request& head) const override { return head.path() == "/count"; }
+  std::size_t body_bytes_max(const ports::request&) const override { return 0; }
+  bool is_for_any_site(const ports::request&) const override { return false; }
 
-  void serve(std::shared_ptr<web::exchange> asking) override {
+  void serve(std::shared_ptr<ports::exchange> asking) override {
     if (asking->asked().method != "GET") return asking->answer(405, {{"Allow", "GET"}}, "no\n");
     asking->begin(200, {{"Content-Type", "text/plain"}});
     asking->when_left([this] { ++left; });
@@ -28,25 +28,25 @@ class counting_door final : public web::door {
   int left = 0;
 
  private:
-  void next(std::shared_ptr<web::exchange> asking, int number) {
+  void next(std::shared_ptr<ports::exchange> asking, int number) {
     asking->write(std::to_string(number), [this, asking, number] {
       if (number == 3) return asking->end();
       pause_ = thread_.after(1s, [this, asking, number] { next(asking, number + 1); });
     });
   }
 
-  web::executor& thread_;
-  web::executor::timer pause_;
+  ports::executor& thread_;
+  ports::executor::timer pause_;
 };
 
 }  // namespace
 
 CAF_TEST(names of header fields have no case and those of the query do) {
-  const web::fields head{{"Content-Type", "text/plain"}, {"X-A", "1"}, {"x-a", "2"}};
+  const ports::fields head{{"Content-Type", "text/plain"}, {"X-A", "1"}, {"x-a", "2"}};
   CAF_CHECK_EQUAL(head.find("content-TYPE").value_or("none"), "text/plain");
   CAF_CHECK_EQUAL(head.find("x-A").value_or("none"), "1");
   CAF_CHECK(!head.find("Content-Typ"));
-  const web::target asked{"/", {{"limit", "1"}, {"Limit", ""}}};
+  const ports::target asked{"/", {{"limit", "1"}, {"Limit", ""}}};
   CAF_CHECK_EQUAL(asked.find("Limit").value_or("none"), "");
   CAF_CHECK(!asked.find("LIMIT"));
 }

@@ -6,8 +6,8 @@
 #include "tests/support/callers/web_exchange.hpp"
 
 using namespace kahuna;
+using ports::common::stream_writer;
 using std::chrono::seconds;
-using web::common::stream_writer;
 
 namespace {
 
@@ -15,7 +15,7 @@ constexpr std::size_t long_piece_bytes = 1 << 20;
 
 struct written_stream {
   written_stream() {
-    auto with = std::make_shared<testing::memory_exchange>(web::request{}, caller);
+    auto with = std::make_shared<testing::memory_exchange>(ports::request{}, caller);
     with->begin(200, {});
     output = std::make_shared<stream_writer>(std::move(with), thread, memory);
   }

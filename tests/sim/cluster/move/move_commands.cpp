@@ -55,8 +55,8 @@ class command_client {
     return required(kahuna::client::answer_as<typename Request::response_type>(send(std::move(request)).get()));
   }
 
-  cli::mode_channel modes() {
-    cli::mode_channel channel;
+  shell::mode_channel modes() {
+    shell::mode_channel channel;
     channel.partitions = partitions();
     channel.send = [this](const kv::mode_request& asked) { return send(asked); };
     channel.sleep = [this](duration length) {
@@ -87,7 +87,7 @@ class simulated_means final : public cli::move_means {
         first_(self, setting.first, addresses_of(setting.first)),
         standby_(self, setting.first, {standby_address}) {}
 
-  cli::mode_channel modes(move_side side) override { return at(side).modes(); }
+  shell::mode_channel modes(move_side side) override { return at(side).modes(); }
 
   // The client's map may be outdated, as that of a real inspection may.
   kahuna::client::cluster_overview inspect(move_side side) override {
@@ -195,21 +195,21 @@ class simulated_means final : public cli::move_means {
 // Takes the steps that cli/transfer/follow_backups.cpp takes for a backup.
 void restore_into(command_client& standby, const simulated_backup& saved) {
   const auto modes = standby.modes();
-  required(cli::take_standby_step(modes, {kv::standby_step::take_over}));
-  required(cli::set_mode(modes, {.standby = {kv::standby_step::take_over}}, 1));
-  required(cli::take_standby_step(modes, {kv::standby_step::write, saved.as_of, first_formed_at_ms}));
+  required(shell::take_standby_step(modes, {kv::standby_step::take_over}));
+  required(shell::set_mode(modes, {.standby = {kv::standby_step::take_over}}, 1));
+  required(shell::take_standby_step(modes, {kv::standby_step::write, saved.as_of, first_formed_at_ms}));
   for (const auto& keys : saved.keys) {
     kv::restore_request request;
     for (const auto& key : keys) request.keys.push_back(backup::restored({.wanted = key}));
     if (!keys.empty()) standby.call(std::move(request));
   }
-  required(cli::take_standby_step(modes, {kv::standby_step::finish}));
+  required(shell::take_standby_step(modes, {kv::standby_step::finish}));
 }
 
 // Returns whether the cluster is still a standby.
 bool follow_once(command_client& standby, move_setting& setting) {
   const auto modes = standby.modes();
-  if (!setting.is_standby_set_up) required(cli::set_mode(modes, {.standby = {kv::standby_step::begin}}));
+  if (!setting.is_standby_set_up) required(shell::set_mode(modes, {.standby = {kv::standby_step::begin}}));
   setting.is_standby_set_up = true;
   const auto state = standby.call(kv::mode_request{}).standby;
   if (!state.is_standby) return false;
@@ -217,7 +217,7 @@ bool follow_once(command_client& standby, move_setting& setting) {
   if (const auto saved = setting.folder; saved.as_of > state.reached)
     restore_into(standby, saved);
   else if (state.is_promotion_wanted)
-    required(cli::open_standby(modes));
+    required(shell::open_standby(modes));
   return true;
 }
 
@@ -231,7 +231,7 @@ command_report run_simulated_move(blocking_command& self, move_setting& setting)
 
 command_report cancel_simulated_move(blocking_command& self, move_setting& setting) {
   simulated_means means(self, setting);
-  const auto ask_standby = [&](const std::string&) { return cli::change_mode(means.modes(move_side::standby), {}); };
+  const auto ask_standby = [&](const std::string&) { return shell::change_mode(means.modes(move_side::standby), {}); };
   const auto report = cli::cancel_move(means, ask_standby, false);
   return {report.summary, report.is_complete};
 }

@@ -7,7 +7,7 @@
 #include "client/shell/language/shell_language.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using access::range_kind;
 using access::right;
 

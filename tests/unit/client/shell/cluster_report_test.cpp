@@ -11,7 +11,7 @@
 #include "messages/node_report.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using namespace std::chrono_literals;
 
 namespace {

@@ -9,7 +9,7 @@
 #include "client/shell/language/shell_language.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 
 namespace {
 

@@ -10,7 +10,7 @@
 #include "tests/support/environment_setting.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 
 namespace {
 

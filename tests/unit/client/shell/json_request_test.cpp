@@ -6,7 +6,7 @@
 #include "client/shell/language/command_arguments.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using namespace std::string_literals;
 
 namespace {

@@ -5,7 +5,7 @@
 #include "caf/test/unit_test.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using namespace std::chrono_literals;
 
 CAF_TEST(a leader that responds is not reported) {

@@ -5,7 +5,7 @@
 #include "caf/test/unit_test.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 
 CAF_TEST(a deletion that stops says how many keys were deleted) {
   const error away{errc::unavailable, "partition 3 has no leader"};

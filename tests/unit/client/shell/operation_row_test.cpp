@@ -18,7 +18,7 @@ using namespace kahuna::kv;
 namespace {
 
 // Builds a statement from the row's words.
-std::string line_of(const cli::command_row& row, const std::string& prefix) {
+std::string line_of(const shell::command_row& row, const std::string& prefix) {
   auto line = prefix + row.name;
   for (const auto& argument : row.arguments) line += argument.label == "KEY" ? " k" : " 1";
   return line;
@@ -27,7 +27,7 @@ std::string line_of(const cli::command_row& row, const std::string& prefix) {
 template <class Request>
 void check_row() {
   const std::string name(Request::row.name);
-  const auto& rows = cli::command_table();
+  const auto& rows = shell::command_table();
   const auto row = std::find_if(rows.begin(), rows.end(), [&](const auto& r) { return r.name == name; });
   CAF_REQUIRE(row != rows.end());
   CAF_CHECK(!row->summary.empty());
@@ -42,33 +42,33 @@ void check_row() {
   }
 
   const typename Request::response_type response{};
-  const cli::answer told{name, "k", response, {}};
-  CAF_CHECK(cli::format_answer(told, {}).starts_with("r-1 not "));
-  cli::output_style as_json;
-  as_json.format = cli::output_format::json;
-  const auto json = cli::format_answer(told, as_json);
+  const shell::answer told{name, "k", response, {}};
+  CAF_CHECK(shell::format_answer(told, {}).starts_with("r-1 not "));
+  shell::output_style as_json;
+  as_json.format = shell::output_format::json;
+  const auto json = shell::format_answer(told, as_json);
   CAF_CHECK(json.starts_with("{\"op\":\"" + name + "\",\"key\":\"k\",\"status\":\"not "));
   CAF_CHECK_EQUAL(is_refusal(response), Request::row.is_write);
 }
 
-std::string as_json(const cli::answer& told) {
-  cli::output_style style;
-  style.format = cli::output_format::json;
-  return cli::format_answer(told, style);
+std::string as_json(const shell::answer& told) {
+  shell::output_style style;
+  style.format = shell::output_format::json;
+  return shell::format_answer(told, style);
 }
 
 template <class Response>
-cli::outcome empty_answer(const Response& response) {
+shell::outcome empty_answer(const Response& response) {
   return response;
 }
-cli::outcome empty_answer(const claim_response&) { return cli::busy_answer{}; }
-cli::outcome empty_answer(const holders_response&) { return cli::holders_answer{}; }
+shell::outcome empty_answer(const claim_response&) { return shell::busy_answer{}; }
+shell::outcome empty_answer(const holders_response&) { return shell::holders_answer{}; }
 
 // For locks, whose key in the shell is their name.
 template <class Request>
 void check_lock_row() {
   const std::string name(Request::row.name);
-  const auto& rows = cli::command_table();
+  const auto& rows = shell::command_table();
   const auto row = std::find_if(rows.begin(), rows.end(), [&](const auto& r) { return r.name == name; });
   CAF_REQUIRE(row != rows.end());
   CAF_CHECK(!row->summary.empty());
@@ -77,8 +77,8 @@ void check_lock_row() {
   const auto* said = std::get_if<statement>(&parsed);
   CAF_REQUIRE(said != nullptr);
   CAF_CHECK(lock_of(said->what) == "1");
-  const cli::answer told{said->op_name, said->key, empty_answer(typename Request::response_type{}), {}, lock_of(said->what)};
-  CAF_CHECK(!cli::format_answer(told, {}).empty());
+  const shell::answer told{said->op_name, said->key, empty_answer(typename Request::response_type{}), {}, lock_of(said->what)};
+  CAF_CHECK(!shell::format_answer(told, {}).empty());
   CAF_CHECK(as_json(told).starts_with("{\"op\":\"" + name + "\",\"name\":\"1\",\"status\":\""));
 }
 
@@ -88,10 +88,10 @@ void check_attach_row() {
   const auto* said = std::get_if<statement>(&parsed);
   CAF_REQUIRE(said != nullptr);
   CAF_CHECK(std::holds_alternative<attach_request>(said->what));
-  const auto help = cli::help_on("set");
+  const auto help = shell::help_on("set");
   CAF_CHECK(help.find("[session]") != std::string::npos);
-  const cli::answer told{said->op_name, said->key, attach_response{}, {}};
-  CAF_CHECK(cli::format_answer(told, {}).starts_with("r-1 not set"));
+  const shell::answer told{said->op_name, said->key, attach_response{}, {}};
+  CAF_CHECK(shell::format_answer(told, {}).starts_with("r-1 not set"));
   CAF_CHECK(as_json(told).starts_with(R"({"op":"set","key":"k","status":"not set","revision":-1)"));
   CAF_CHECK_EQUAL(is_refusal(attach_response{}), attach_request::row.is_write);
 }

@@ -11,7 +11,7 @@
 #include "messages/json/bytes.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using namespace std::chrono_literals;
 using namespace std::string_literals;
 

@@ -13,7 +13,7 @@
 #include "client/shell/whole_transaction.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 using kv::script_outcome;
 using kv::script_status;
 using kv::script_type;

@@ -4,7 +4,7 @@
 #include "caf/test/unit_test.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 
 namespace {
 

@@ -7,7 +7,7 @@
 #include "client/shell/output/output.hpp"
 
 using namespace kahuna;
-using namespace kahuna::cli;
+using namespace kahuna::shell;
 
 namespace {
 

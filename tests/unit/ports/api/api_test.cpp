@@ -21,11 +21,11 @@
 #include "tests/support/callers/web_exchange.hpp"
 
 using namespace kahuna;
-using namespace kahuna::web;
-using namespace kahuna::web::api;
-using web::common::login_token;
-using web::common::read_token;
-using web::common::sign_token;
+using namespace kahuna::ports;
+using namespace kahuna::ports::api;
+using ports::common::login_token;
+using ports::common::read_token;
+using ports::common::sign_token;
 
 CAF_TEST(valid conditions are read and others refused) {
   const auto read = [](const fields& head) { return write_conditions_of(head); };
@@ -91,10 +91,10 @@ CAF_TEST(a token is signed for its cluster and expires) {
 }
 
 CAF_TEST(a node that lacks the key of the tokens does not call a token invalid) {
-  web::common::known_users users{std::make_shared<access::access_record>(), false};
+  ports::common::known_users users{std::make_shared<access::access_record>(), false};
   testing::manual_executor thread;
-  web::common::callers callers([&] { return users; }, thread, nullptr, std::make_shared<web::common::password_checks>());
-  web::request asked;
+  ports::common::callers callers([&] { return users; }, thread, nullptr, std::make_shared<ports::common::password_checks>());
+  ports::request asked;
   asked.head.add("Authorization", "Bearer token");
   std::vector<errc> refusals;
   for (const bool is_compared : {false, true}) {
@@ -106,14 +106,14 @@ CAF_TEST(a node that lacks the key of the tokens does not call a token invalid) 
 
 CAF_TEST(the login of an idle connection is in use until the connection ends) {
   std::set<std::uint64_t> used;
-  const web::common::known_users users{std::make_shared<access::access_record>(), true,
-                                       [&](const messages::act_for& who) { used.insert(who.since_ms); }};
+  const ports::common::known_users users{std::make_shared<access::access_record>(), true,
+                                         [&](const messages::act_for& who) { used.insert(who.since_ms); }};
   testing::manual_executor thread;
-  web::common::login_guard guard([&] { return users; }, [](const auto&, const auto&) { return true; }, thread);
-  std::vector<web::common::login_guard::ticket> open;
+  ports::common::login_guard guard([&] { return users; }, [](const auto&, const auto&) { return true; }, thread);
+  std::vector<ports::common::login_guard::ticket> open;
   for (const std::uint64_t secret : {1u, 2u}) open.push_back(guard.add({"shop", messages::shown_by::password, secret}, [] {}));
   for (const auto& expected : {std::set<std::uint64_t>{1, 2}, std::set<std::uint64_t>{1}}) {
-    thread.pass(web::common::login_guard::look_interval);
+    thread.pass(ports::common::login_guard::look_interval);
     CAF_CHECK(std::exchange(used, {}) == expected);
     open.pop_back();
   }
@@ -225,7 +225,7 @@ CAF_TEST(the parameters of a script are text and each is given once) {
 
 CAF_TEST(a wrong method is answered by the methods of the path also with a body) {
   testing::manual_executor thread;
-  api_door served(std::make_shared<web::common::front>(web::common::front_settings{}, thread));
+  api_door served(std::make_shared<ports::common::front>(ports::common::front_settings{}, thread));
   const request wrong{"POST", {"/v1/keys/a", {}}, {}, "10", {}};
   CAF_CHECK(served.body_bytes_max(wrong) >= wrong.body.size());
   CAF_CHECK_EQUAL(served.body_bytes_max({"GET", {"/v1/keys/a", {}}, {}, {}, {}}), 0u);

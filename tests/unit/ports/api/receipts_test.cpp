@@ -11,9 +11,9 @@ CAF_TEST(a receipt keeps the results only of an answer within the limit) {
     return json::value{{"status", "committed"}, {"results", json::value::array({std::string(bytes, 'x')})}};
   };
   const auto kept_of = [&](std::size_t bytes) {
-    return web::api::receipt_in(web::api::make_receipt(1, 2, 200, answer_with(bytes)))->answer;
+    return ports::api::receipt_in(ports::api::make_receipt(1, 2, 200, answer_with(bytes)))->answer;
   };
-  const auto most = web::api::kept_answer_bytes_max - json::to_line(answer_with(0)).size();
+  const auto most = ports::api::kept_answer_bytes_max - json::to_line(answer_with(0)).size();
   CAF_CHECK(kept_of(most) == json::to_line(answer_with(most)));
   for (const auto bytes : {most + 1, 100 * most})
     CAF_CHECK_EQUAL(kept_of(bytes), R"({"status":"committed","results_omitted":true})");

@@ -11,9 +11,9 @@
 
 using namespace kahuna;
 using namespace kahuna::etcd;
+using ports::common::from_json;
+using ports::common::json_of;
 using std::chrono::milliseconds;
-using web::common::from_json;
-using web::common::json_of;
 
 CAF_TEST(messages are written as etcd writes them) {
   range_response answer;
@@ -56,7 +56,7 @@ CAF_TEST(numbers and names are taken in all usual forms) {
 
 CAF_TEST(a body may have several messages) {
   const auto values = [](std::string_view body) {
-    const auto found = web::etcd::messages_in(*web::etcd::find_json("/watch"), body);
+    const auto found = ports::etcd::messages_in(*ports::etcd::find_json("/watch"), body);
     return found ? static_cast<int>(found->size()) : -1;
   };
   CAF_CHECK_EQUAL(values(""), 0);
@@ -68,7 +68,7 @@ CAF_TEST(a body may have several messages) {
 
 CAF_TEST(a body is refused with the limit that it exceeds) {
   const auto outcome = [](const char* path, const std::string& body) {
-    const auto messages = web::etcd::messages_in(*web::etcd::find_json(path), body);
+    const auto messages = ports::etcd::messages_in(*ports::etcd::find_json(path), body);
     return messages ? std::to_string(messages->size()) : messages.error().message;
   };
   const auto times = [](std::size_t count, std::string_view text) {
@@ -95,24 +95,24 @@ CAF_TEST(a body is refused with the limit that it exceeds) {
 }
 
 CAF_TEST(methods are found by both of their names) {
-  const auto* range = web::etcd::find_grpc("/etcdserverpb.KV/Range");
+  const auto* range = ports::etcd::find_grpc("/etcdserverpb.KV/Range");
   CAF_REQUIRE(range != nullptr);
-  CAF_CHECK(web::etcd::find_json("/kv/range") == range);
-  CAF_CHECK(web::etcd::find_json("/kv/lease/revoke") == web::etcd::find_grpc("/etcdserverpb.Lease/LeaseRevoke"));
-  CAF_CHECK(web::etcd::find_json("") == nullptr);
-  CAF_CHECK(web::etcd::find_grpc("/etcdserverpb.Auth/AuthEnable") == nullptr);
-  CAF_CHECK(web::etcd::why_not_served("/etcdserverpb.Auth/AuthEnable").has_value());
-  CAF_CHECK(!web::etcd::why_not_served("/other.Service/Method").has_value());
-  auto items_left = web::common::items_max;
+  CAF_CHECK(ports::etcd::find_json("/kv/range") == range);
+  CAF_CHECK(ports::etcd::find_json("/kv/lease/revoke") == ports::etcd::find_grpc("/etcdserverpb.Lease/LeaseRevoke"));
+  CAF_CHECK(ports::etcd::find_json("") == nullptr);
+  CAF_CHECK(ports::etcd::find_grpc("/etcdserverpb.Auth/AuthEnable") == nullptr);
+  CAF_CHECK(ports::etcd::why_not_served("/etcdserverpb.Auth/AuthEnable").has_value());
+  CAF_CHECK(!ports::etcd::why_not_served("/other.Service/Method").has_value());
+  auto items_left = ports::common::items_max;
   const auto order =
-      web::etcd::find_json("/watch")->message_of(R"({"create_request":{"key":"aw==","filters":["NODELETE"]}})", items_left);
+      ports::etcd::find_json("/watch")->message_of(R"({"create_request":{"key":"aw==","filters":["NODELETE"]}})", items_left);
   CAF_CHECK_EQUAL(order.value_or(""), std::string("\x0a\x06\x0a\x01k\x2a\x01\x01", 8));
 }
 
 CAF_TEST(errors have the codes that clients expect) {
   const auto told = [](const error& why) {
-    const auto how = web::etcd::status_of(why);
-    return std::to_string(static_cast<int>(how.code)) + " " + std::to_string(web::etcd::http_status_of(how.code)) + " " +
+    const auto how = ports::etcd::status_of(why);
+    return std::to_string(static_cast<int>(how.code)) + " " + std::to_string(ports::etcd::http_status_of(how.code)) + " " +
            how.message;
   };
   CAF_CHECK_EQUAL(told(error_of(failure::lease_not_found)), "5 404 etcdserver: requested lease not found");
@@ -120,12 +120,12 @@ CAF_TEST(errors have the codes that clients expect) {
   CAF_CHECK_EQUAL(told(error_of(failure::user_name_empty)), "3 400 etcdserver: user name is empty");
   CAF_CHECK_EQUAL(told({errc::unavailable, "x"}), "14 503 etcdserver: no leader");
   CAF_CHECK_EQUAL(told({errc::permission_denied, "x"}), "7 403 etcdserver: permission denied");
-  CAF_CHECK_EQUAL(web::etcd::to_json({web::etcd::grpc_code::not_found, "no"}), R"({"error":"no","message":"no","code":5})");
+  CAF_CHECK_EQUAL(ports::etcd::to_json({ports::etcd::grpc_code::not_found, "no"}), R"({"error":"no","message":"no","code":5})");
 }
 
 CAF_TEST(a timeout has a unit) {
-  CAF_CHECK(web::common::timeout_in("250m") == milliseconds(250));
-  CAF_CHECK(web::common::timeout_in("2S") == milliseconds(2'000));
-  CAF_CHECK(web::common::timeout_in("1500u") == milliseconds(1));
-  for (const char* wrong : {"", "S", "5", "-1S", "1234567890S", "1s"}) CAF_CHECK(!web::common::timeout_in(wrong).has_value());
+  CAF_CHECK(ports::common::timeout_in("250m") == milliseconds(250));
+  CAF_CHECK(ports::common::timeout_in("2S") == milliseconds(2'000));
+  CAF_CHECK(ports::common::timeout_in("1500u") == milliseconds(1));
+  for (const char* wrong : {"", "S", "5", "-1S", "1234567890S", "1s"}) CAF_CHECK(!ports::common::timeout_in(wrong).has_value());
 }

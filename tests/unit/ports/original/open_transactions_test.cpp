@@ -13,7 +13,7 @@
 #include "tests/support/callers/web_exchange.hpp"
 
 using namespace kahuna;
-using namespace kahuna::web::original;
+using namespace kahuna::ports::original;
 using std::chrono::milliseconds;
 
 namespace {

@@ -15,7 +15,7 @@
 #include "tests/support/memory_backend.hpp"
 
 using namespace kahuna;
-using namespace kahuna::web::original;
+using namespace kahuna::ports::original;
 using kahuna::testing::memory_backend;
 
 namespace {
@@ -48,8 +48,8 @@ struct fixture {
       CAF_REQUIRE(protobuf::reader(ask(what, form::protobuf, protobuf::encode(request)), 0, items_left).read(told));
       return told;
     }
-    const auto asked = web::common::json_of<web::common::json_style::whole>(request);
-    const auto told = web::common::from_json<Answer>(ask(what, form::json, asked));
+    const auto asked = ports::common::json_of<ports::common::json_style::whole>(request);
+    const auto told = ports::common::from_json<Answer>(ask(what, form::json, asked));
     CAF_REQUIRE(told.has_value());
     return *told;
   }
@@ -471,7 +471,7 @@ CAF_TEST(a call with too many keys is refused in a way that clients raise) {
     if (!answer) refusal = answer.error();
   });
   CAF_CHECK(refusal && refusal->code == errc::invalid_argument && refusal->message.starts_with("items: 20,000 at most"));
-  CAF_CHECK(post("kv/try-set-many", web::common::json_of(asked)).starts_with(R"({"type":99,)"));
+  CAF_CHECK(post("kv/try-set-many", ports::common::json_of(asked)).starts_with(R"({"type":99,)"));
   CAF_CHECK_EQUAL(cluster->asked, 0u);
 }
 

@@ -17,7 +17,7 @@
 #include "tests/support/memory_backend.hpp"
 
 using namespace kahuna;
-using namespace kahuna::web::original;
+using namespace kahuna::ports::original;
 using kahuna::testing::memory_backend;
 
 namespace {
@@ -48,9 +48,9 @@ struct caller_side {
   }
 };
 
-class memory_call final : public web::rpc_exchange {
+class memory_call final : public ports::rpc_exchange {
  public:
-  explicit memory_call(caller_side& caller) : rpc_exchange(web::request{}), caller_(caller) {}
+  explicit memory_call(caller_side& caller) : rpc_exchange(ports::request{}), caller_(caller) {}
 
   void listen(std::function<void(std::optional<std::string>)> take) override {
     caller_.take = std::move(take);

@@ -17,7 +17,7 @@
 #include "tests/support/memory_backend.hpp"
 
 using namespace kahuna;
-using namespace kahuna::web::original;
+using namespace kahuna::ports::original;
 using namespace std::string_literals;
 
 namespace {
