@@ -126,9 +126,9 @@ std::optional<error> find_outdated(const link_state& state, const messages::welc
 // Two nodes that differ in this would serve a partition from different logs.
 std::optional<error> find_objection(const link_state& state, const messages::welcome& said) {
   if (said.map.is_formed_as_planned == state.settings.is_formed_as_planned) return find_outdated(state, said);
-  state.settings.on_other_formation(said.map);
-  return find_outdated(state, said).value_or(error{errc::unavailable, "it has formed the cluster with other logs than this node; "
-      "the node that has no data follows the other by itself, unless both have voted: then delete the directory of one"});
+  state.settings.on_other_formation(said);
+  return find_outdated(state, said).value_or(error{errc::unavailable, "it forms the cluster with other logs than this node; a node "
+      "that has never voted follows by itself, and an older release has to be upgraded"});
 }
 
 // --- sending ------------------------------------------------------------------------------------------------------

@@ -35,8 +35,8 @@ struct link_settings {
   // would otherwise fill the memory, and hold up the entries that wait after them.
   std::shared_ptr<memory_claim> waiting_replies = std::make_shared<memory_claim>();
   bool is_formed_as_planned = false;  // as in this node's map
-  // Is called with the map of a node that has formed the cluster in the other way (core/replica/beginning.hpp).
-  std::function<void(const routing::partition_map&)> on_other_formation = [](const routing::partition_map&) {};
+  // Is called with the welcome of a node that forms the cluster in the other way (core/replica/beginning.hpp).
+  std::function<void(const messages::welcome&)> on_other_formation = [](const messages::welcome&) {};
 };
 
 struct link_state {

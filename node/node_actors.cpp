@@ -154,10 +154,12 @@ actors::link_handle running_node::implementation::spawn_link(const routing::memb
   settings.log_writer = log_writer;
   settings.confirmer = confirmer;
   settings.is_formed_as_planned = member.newest.is_formed_as_planned;
-  settings.on_other_formation = [this, name = peer.name](const routing::partition_map& other) {
-    if (!may_form_otherwise || !replica::adopts_formation(member.newest, other)) return;
+  settings.on_other_formation = [this, name = peer.name](const messages::welcome& other) {
+    const replica::formation_rank own(member.newest, !acquaintances->takes_part());
+    if (!may_form_otherwise || own.has_had_leader || has_followed_a_cluster()) return;
+    if (replica::formation_rank(other.map, routing::is_waiting(other.known, other.node)) <= own) return;
     events->write(severity::info, "starting again", {{"reason", name + " forms the cluster with other logs than this node"}});
-    restart_to_form_like(other);
+    restart_to_form_like(other.map);
   };
   return caf::actor_cast<actors::link_handle>(system.middleman().spawn_broker(actors::link_actor, settings, gateway, cluster));
 }

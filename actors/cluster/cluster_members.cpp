@@ -156,7 +156,7 @@ void cluster_members::on_system_answer(system_answer& answered) {
 // one is repeated, and by then its map has come, which names the guests.
 void cluster_members::on_group_order(group_ordered& ordered) {
   if (ordered.order.version != map_.version || ordered.order.partition.value >= map_.partitions) return;
-  ordered.guests = routing::moving_guests_of(map_, ordered.order.partition);
+  ordered.guests = routing::guests_of(map_, ordered.order.partition);
   if (const auto held = wiring_.partitions.find(ordered.order.partition); held != wiring_.partitions.end())
     post(self_, held->second, std::move(ordered));
 }

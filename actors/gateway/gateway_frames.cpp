@@ -104,7 +104,8 @@ void accept_client(gateway_pointer self, gateway_connection& connection, std::ui
 }
 
 std::variant<std::uint16_t, messages::refusal> judge(const gateway_connection& connection, const gateway_settings& settings) {
-  return messages::check_hello(connection.hello, {settings.map, settings.self, settings.election_timeout_ms});
+  return messages::check_hello(
+      connection.hello, {settings.map, settings.self, settings.election_timeout_ms, !settings.acquaintances->takes_part()});
 }
 
 // The node's report on the members, at least on itself, is on disk. A newer map may have removed it meanwhile.

@@ -374,7 +374,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       },
       [=](const log_move_ordered& ordered) { change_log(self, ordered.move); },
       [=](group_ordered& ordered) {
-        if (self->state.driver->prepare_to_change_voters(ordered.guests)) post(self, self->state.raft_peer, std::move(ordered));
+        if (self->state.driver->prepare_to_change_voters(ordered.order.voters, ordered.guests)) post(self, self->state.raft_peer, std::move(ordered));
         settle(self);
       },
       [=](group_reported& reported) {

@@ -58,11 +58,13 @@ void watch(self_pointer self, partition_id partition) {
   self->monitor(state.hosted.at(partition).raft_peer);
 }
 
-void begin_to_make(self_pointer self, partition_id partition) {
-  clear(self, partition);
+// A whole log comes at once, so its replicas share one flush, and one announcement.
+void begin_to_make(self_pointer self, const std::vector<partition_id>& made) {
+  for (const auto partition : made) clear(self, partition);
   if (const auto failure = self->state.settings.data->flush())
     die(actors::status_of(*failure), "the data could not be flushed, the node stops: " + failure->message);
-  record(self, partition, true);
+  self->state.being_made += made.size();
+  for (const auto partition : made) record(self, partition, true);
 }
 
 // Until another replica has heard the news, it may carry a dropped partition, or send its own to a dropped log, which would lose it.
@@ -85,13 +87,15 @@ void compare(self_pointer self) {
   auto& state = self->state;
   if (state.is_stopping) return;
   const auto steps = state.hosting->compare();
+  std::vector<partition_id> made;
   std::vector<partition_handle> dropped;
   for (const auto& step : steps.begin) {
     if (step.is_made)
-      begin_to_make(self, step.partition);
+      made.push_back(step.partition);
     else
       dropped.push_back(state.stopping.insert(state.hosted.extract(step.partition)).position->second.partition);
   }
+  if (!made.empty()) begin_to_make(self, made);
   if (!dropped.empty()) stop_after_the_news(self, dropped);
   if (steps.settled) post(self, state.peers.cluster, hosting_settled{*steps.settled});
 }
@@ -106,7 +110,7 @@ void take_recorded(self_pointer self, const replica_recorded& done) {
     state.hosted.emplace(done.partition, std::move(opened));
     watch(self, done.partition);
     note(self, "replica made", done.partition);
-    tell_hosted(self);
+    if (--state.being_made == 0) tell_hosted(self);
   } else {
     clear(self, done.partition);
     note(self, "replica dropped", done.partition);

@@ -55,6 +55,7 @@ struct replica_host_state {
   std::map<partition_id, int> alive;
   std::vector<hosted_replica> ended;  // while the node stops
   std::unique_ptr<replica::hosting> hosting;
+  std::size_t being_made = 0;
   bool is_stopping = false;
 };
 

@@ -306,7 +306,6 @@ class raft_core {
   log_index first_index_kept() const;
   void shorten_log();
   void begin_snapshot(node_id peer, progress& follower);
-  void order_opening(node_id peer, snapshot_sending& sending);
   void end_snapshot(node_id peer, progress& follower);
   progress* receiver_of(node_id peer, std::uint64_t transfer);
   void take_snapshot_opened(const snapshot_opened& input);

@@ -76,15 +76,8 @@ void raft_core::begin_snapshot(node_id peer, progress& follower) {
   follower.snapshot.emplace();
   follower.snapshot_bytes = 0;
   follower.snapshot->transfer = ++last_transfer_;
-  order_opening(peer, *follower.snapshot);
-}
-
-// Until it has applied the entry that added a follower, this replica may not know that other partitions have joined the log. The next
-// tick tries again.
-void raft_core::order_opening(node_id peer, snapshot_sending& sending) {
-  const bool is_early = !members().is_voter(peer) && applied_index_ < configurations_.latest().index;
-  sending.advanced_at = is_early ? now_ - patience_for(0) : now_;
-  if (!is_early) out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
+  follower.snapshot->advanced_at = now_;
+  out_.snapshot_orders.push_back({peer, follower.snapshot->transfer, snapshot_order::what::open, 0});
 }
 
 void raft_core::end_snapshot(node_id peer, progress& follower) {
@@ -206,7 +199,7 @@ void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
   if (now_ - sending.advanced_at <= patience_for(bytes)) return;
   sending.advanced_at = now_;
   // The driver may have had no room for another one.
-  if (!sending.is_opened) return order_opening(peer, sending);
+  if (!sending.is_opened) return out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
   if (sending.pieces.empty()) return;
   sending.is_asked = true;
   const auto question = snapshot_question_bit | (sending.acknowledged + sending.pieces.size());

@@ -25,11 +25,6 @@ routing::partition_map formed_as_planned(routing::partition_map formed) {
   return formed;
 }
 
-// A map gets a later version from its first leader. Between two founders without one, the way that all releases know wins.
-bool adopts_formation(const routing::partition_map& own, const routing::partition_map& other) {
-  return own.version == 1 && (other.version > 1 || !other.is_formed_as_planned);
-}
-
 std::optional<raft::log_start> beginning::start_of_store(log_index applied) const {
   if (!host || applied != log_index{}) return std::nullopt;
   return raft::log_start{first_of_guest, hosted_by(*host)};

@@ -5,6 +5,7 @@
 // logs, so nodes that differ in it open no link, and a founder that has never voted changes its way.
 #pragma once
 
+#include <compare>
 #include <optional>
 
 #include "core/raft/raft_core.hpp"
@@ -15,8 +16,16 @@ namespace kahuna::replica {
 // Returns the first map of a cluster that is formed as planned. `formed` comes from routing::form_cluster().
 routing::partition_map formed_as_planned(routing::partition_map formed);
 
-// Whether a founder with the map `own` is to change its way, having met a node with the other way.
-bool adopts_formation(const routing::partition_map& own, const routing::partition_map& other);
+// How far a node has come in forming its cluster. A founder that has never voted follows a node that ranks higher.
+struct formation_rank {
+  bool has_had_leader = false;  // of partition 0, which has written the map
+  bool takes_part = false;      // it does not wait for other founders
+  bool is_older_way = false;    // which all releases know
+
+  formation_rank(const routing::partition_map& map, bool is_waiting)
+      : has_had_leader(map.version > 1), takes_part(!is_waiting), is_older_way(!map.is_formed_as_planned) {}
+  friend auto operator<=>(const formation_rank&, const formation_rank&) = default;
+};
 
 struct beginning {
   raft::configuration founders{};  // without voters if the replica learns them from its leader

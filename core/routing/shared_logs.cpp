@@ -33,9 +33,4 @@ bool is_returning(const partition_map& map, partition_id partition) {
          map.placements.at(host_of(map, partition).value).is_settled();
 }
 
-std::vector<partition_id> moving_guests_of(const partition_map& map, partition_id host) {
-  const auto& held = map.placements.at(host.value);
-  return held.assigned() == held.voters ? std::vector<partition_id>() : guests_of(map, host);
-}
-
 }  // namespace kahuna::routing

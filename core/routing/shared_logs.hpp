@@ -21,7 +21,4 @@ std::vector<partition_id> guests_of(const partition_map& map, partition_id host)
 // Whether a guest is to get its own log back. A guest that has a target together with its host stays.
 bool is_returning(const partition_map& map, partition_id partition);
 
-// Returns the guests that must be in the log of `host` before that log gets new voters. A change that was taken back has none.
-std::vector<partition_id> moving_guests_of(const partition_map& map, partition_id host);
-
 }  // namespace kahuna::routing

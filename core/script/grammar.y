@@ -68,7 +68,7 @@ body:
 ;
 begin: BEGIN                           { out.begin_transaction(); };
 options: option | options "," option;
-option: NAME "=" option_value          { out.take_option($1.first, $3.first); };
+option: NAME "=" option_value          { out.read_option($1.first, $3.first); };
 option_value: NAME | literal;
 
 block: statement | block statement;

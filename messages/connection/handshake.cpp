@@ -41,7 +41,7 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
                              "; its data directory is of no use any more: delete it, and add the node again "
                              "with kahuna-cli, or leave it out");
   // This founder will meet the older one, and form the cluster as that does (core/replica/beginning.hpp).
-  if (version < node.map.noted_level && node.map.is_formed_as_planned && node.map.version == 1)
+  if (version < node.map.noted_level && node.map.is_formed_as_planned && node.map.version == 1 && node.is_waiting)
     return refusal{{errc::unavailable, "this node is about to form the cluster with a newer release; retry"}, false};
   if (version < node.map.noted_level)
     return final_refusal(errc::permission_denied, "this cluster writes formats of level " + std::to_string(node.map.noted_level) +

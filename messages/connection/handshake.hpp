@@ -15,6 +15,7 @@ struct accepting_node {
   const routing::partition_map& map;
   node_id self;
   std::uint32_t election_timeout_ms = 0;
+  bool is_waiting = false;  // it is a founder that takes no part yet
 };
 
 // The protocol version to speak, or the refusal to send. Whether a node comes with the data that it is known by is

@@ -323,6 +323,9 @@ void outbound_connection::continue_handshake() {
     const auto said = std::move(*std::exchange(welcomed_, std::nullopt));
     return open_to(said);
   }
+  // The other side would count the introduction as this node's consent.
+  if (events_.objection)
+    if (auto objection = events_.objection(*welcomed_)) return lose(std::move(*objection), false);
   stream_->speak(welcomed_->version);
   send(frame_kind::introduction, introduction{events_.known()});
   flush();

@@ -12,20 +12,28 @@ namespace kahuna::node {
 namespace {
 
 // Variables that begin with KAHUNA_ are options.
-constexpr std::string_view variable = "FORMATION_OF_KAHUNA";
-constexpr std::string_view as_planned = "planned";
+constexpr const char* variable = "FORMATION_OF_KAHUNA";
+constexpr const char* as_planned = "planned";
+constexpr const char* as_cluster = ",final";
+
+std::string_view followed_way() {
+  const char* way = std::getenv(variable);
+  return way != nullptr ? way : "";
+}
 
 }  // namespace
 
 void restart_to_form_like(const routing::partition_map& other) {
-  begin_anew(std::string(variable) + '=' + std::string(other.is_formed_as_planned ? as_planned : "own"));
+  begin_anew(std::string(variable) + '=' + (other.is_formed_as_planned ? as_planned : "own") +
+             (other.version > 1 ? as_cluster : ""));
 }
+
+bool has_followed_a_cluster() { return followed_way().ends_with(as_cluster); }
 
 std::optional<persistence::open_failure> form_as_restarted(const std::string& data_dir, persistence::identity& found,
                                                            persistence::fatal_handler fatal) {
-  const char* way = std::getenv(std::string(variable).c_str());
-  if (way == nullptr || !found.is_founder || found.newest.version != 1) return std::nullopt;
-  auto first = way == as_planned ? replica::formed_as_planned(found.map) : found.map;
+  if (followed_way().empty() || !found.is_founder || found.newest.version != 1) return std::nullopt;
+  auto first = followed_way().starts_with(as_planned) ? replica::formed_as_planned(found.map) : found.map;
   auto is_changed = persistence::data_directory::form_anew(data_dir, found, first, std::move(fatal));
   if (auto* wrong = std::get_if<persistence::open_failure>(&is_changed)) return std::move(*wrong);
   if (std::get<bool>(is_changed)) found.newest = std::move(first);

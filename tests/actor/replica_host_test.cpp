@@ -86,7 +86,7 @@ struct fixture : test_coordinator_fixture<> {
     settings->data = data_disk;
     settings->events = &silent_log();
     settings->remember = [this](const routing::partition_map& newest) { remembered = newest.version; };
-    settings->open = [this](partition_id id) {
+    settings->open = [this](partition_id id, const routing::partition_map&) {
       ++openings;
       hosted_replica opened_now;
       auto store = persistence::data_store::open(data_disk, id, [](const error& e) { CAF_FAIL(e.message); });

@@ -118,7 +118,8 @@ std::string message_text(const raft::message_body& body) {
   if (const auto* asked = std::get_if<raft::timeout_now>(&body)) out << "timeout_now term " << asked->term;
   if (const auto* piece = std::get_if<raft::install_snapshot_request>(&body))
     out << "snapshot term " << piece->term << " transfer " << piece->transfer << " at " << piece->at.index << '@' << piece->at.term
-        << " piece " << piece->number << (piece->is_last ? " (the last): " : ": ") << piece->data.view();
+        << (piece->number >= raft::snapshot_question_bit ? " asks for " : " piece ") << piece->number % raft::snapshot_question_bit
+        << (piece->is_last ? " (the last): " : piece->data.empty() ? "" : ": ") << piece->data.view();
   if (const auto* answer = std::get_if<raft::install_snapshot_response>(&body))
     out << (answer->is_restarted ? "snapshot unknown" : "snapshot stored") << " term " << answer->term << " transfer " << answer->transfer
         << " next " << answer->next_number;

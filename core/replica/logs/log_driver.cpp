@@ -241,7 +241,7 @@ void log_driver::release_answers(std::uint64_t read_id, bool is_safe) {
 void log_driver::on_role_change(const raft::role_change& role, instant now) {
   if (role.role == raft::role_kind::leader && leads_in(role.term)) return;
   outgoing_.close_all();
-  serves_others_ = false;
+  serves_others_ = has_all_guests_ = false;
   is_handing_over_ = false;
   copy_.end();
   // A copy that was not sent must not become an entry of a later term.
@@ -582,16 +582,18 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
   return take_ready();
 }
 
-bool log_driver::prepare_to_change_voters(const std::vector<partition_id>& guests) {
-  bool is_prepared = leads_at_home();
+bool log_driver::prepare_to_change_voters(const std::vector<node_id>& voters, const std::vector<partition_id>& guests) {
+  if (!leads_at_home()) return false;
+  has_all_guests_ = true;
   for (const auto guest : guests) {
     auto* core = find(guest);
     const bool is_here = core != nullptr && core->is_in_charge();
     const bool has_entry = is_here && core->applied_index() != begin_of_epoch(epoch_of(core->applied_index()));
     if (is_here && !has_entry && core->is_serving() && core->proposals().is_empty()) core->propose_empty_entry();
-    is_prepared = is_prepared && (has_entry || KAHUNA_PLANTED("logs.voters_change_without_a_guest"));
+    has_all_guests_ = has_all_guests_ && (has_entry || KAHUNA_PLANTED("logs.voters_change_without_a_guest"));
   }
-  return is_prepared;
+  // A change that is taken back must not wait for a guest.
+  return has_all_guests_ || voters == settings_.raft_state().members.voters;
 }
 
 std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const {

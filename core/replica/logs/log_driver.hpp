@@ -177,9 +177,10 @@ class log_driver {
   // A partition of the shared log returns to its own, whose voters are then `members`. While it has open transactions, the call
   // has to be repeated.
   driver_outputs begin_to_return(partition_id partition, const raft::configuration& members, timestamp stamp, instant now);
-  // Returns whether the voters may change with these guests. A guest gets an empty entry if it has none in this log yet, and
-  // the call has to be repeated. The entry proves to every voter that the guest has come, when its own log no longer can.
-  bool prepare_to_change_voters(const std::vector<partition_id>& guests);
+  // Returns whether the log may get these voters, with these guests. A guest gets an empty entry if it has none in this log
+  // yet, and the call has to be repeated. The entry proves to every voter that the guest has come, when its own log no longer
+  // can. Until all guests are here, a new voter gets no snapshot.
+  bool prepare_to_change_voters(const std::vector<node_id>& voters, const std::vector<partition_id>& guests);
   // Partitions that the shared log waits for, and the epoch in which it has entries of them.
   std::vector<std::pair<partition_id, std::uint64_t>> awaited() const;
   // The shared log has entries of the own partition in this epoch. So the partition has left its own log, and `log`, the
@@ -302,6 +303,7 @@ class log_driver {
   transaction_wait leave_wait_;
   transaction_wait handover_wait_;
   bool serves_others_ = false;    // the leader's no-op is applied
+  bool has_all_guests_ = false;   // as prepare_to_change_voters() has found in this leadership
   routing::partition_room room_;  // the last received
 
   std::deque<raft::log_entry> committed_;  // not applied yet

@@ -41,6 +41,8 @@ void log_driver::open_for(const raft::snapshot_order& order, driver_outputs& out
   // Raft does not know yet that the partition has returned to this log.
   if (own() == nullptr || is_installing() || fault()) return;
   if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->is_storing_ahead(); })) return;
+  const auto members = settings_.raft_state().members;
+  if (!has_all_guests_ && !members.voters.empty() && !members.is_voter(order.peer)) return;
   auto permit = settings_.take_permit();
   if (!permit) return;
   checkpoint();
@@ -65,9 +67,10 @@ void log_driver::on_piece(outgoing_snapshots::fetched_piece fetched) {
 
 // --- receiving ----------------------------------------------------------------------------------------------------
 
-// Pieces wait while the store lags or its disk has no room, and until their partition comes to this log.
+// Pieces wait while the store lags or its disk has no room, and until their partition comes to this log. They are dropped when
+// compactions have made no room, so that the leader does not keep its view for ever.
 void log_driver::store_pieces(driver_outputs& outputs, instant now) {
-  while (incoming_.next() != nullptr && own() != nullptr && !own()->settings.store->is_held_up()) {
+  while (incoming_.next() != nullptr && own() != nullptr && (!incoming_.has_room() || !own()->settings.store->is_held_up())) {
     // After a fault, an earlier piece may be missing.
     if (fault() || !incoming_.begin_to_store()) {
       incoming_.drop_next();

@@ -231,7 +231,7 @@ void node_members::send_order(const routing::group_order& order) {
 
 void node_members::on_order(node_id by, const routing::group_order& order) {
   if (order.version != map_->version) return;
-  if (auto* group = host_.find_replica(order.partition)) group->on_order(by, order, routing::moving_guests_of(*map_, order.partition));
+  if (auto* group = host_.find_replica(order.partition)) group->on_order(by, order, routing::guests_of(*map_, order.partition));
 }
 
 void node_members::send_report(node_id to, const routing::group_report& report) {

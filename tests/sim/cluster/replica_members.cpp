@@ -10,7 +10,7 @@ namespace kahuna::testing {
 
 void replica::on_order(node_id by, const routing::group_order& order, const std::vector<partition_id>& guests) {
   send(to_partition_, [this, by, order, guests] {
-    const bool is_prepared = driver_->prepare_to_change_voters(guests);
+    const bool is_prepared = driver_->prepare_to_change_voters(order.voters, guests);
     settle_partition();
     if (!is_prepared) return;
     send(to_raft_, [this, by, order] {

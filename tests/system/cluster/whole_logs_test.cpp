@@ -1,5 +1,6 @@
 // A log is the Raft group from a cluster's first second: it begins with its guests, and keeps them while its voters change.
 #define CAF_SUITE system_whole_logs
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -109,4 +110,18 @@ CAF_TEST(founders agree on their first logs although their options differ) {
     nodes.kill(1);
     expect_all_keys(nodes.endpoints(), "first");
   }
+}
+
+CAF_TEST(late founders follow those that serve before partition 0 has a leader) {
+  cluster nodes({.nodes = 5});
+  for (const int node : {3, 4, 5}) nodes.start(node);
+  const auto leads_some = [&] {
+    const auto seen = nodes.view(3);
+    return seen && std::ranges::any_of(seen->partitions, [](const partition_view& one) { return !one.leader.empty(); });
+  };
+  CAF_REQUIRE(eventually(timeout, leads_some, milliseconds(50)));
+  for (const int node : {1, 2}) nodes.set_arguments(node, own_logs);
+  nodes.start_all_and_wait();
+  set_all_keys(nodes.endpoints(), "formed");
+  expect_all_keys(nodes.endpoints(), "formed");
 }

@@ -58,17 +58,16 @@ CAF_TEST(only a store without entries begins as a guest) {
   CAF_CHECK(!guest.start_of_store(log_index{1}));
 }
 
-CAF_TEST(a founder without a leader follows an existing cluster and otherwise the older way) {
+CAF_TEST(a founder without a leader follows nodes that have come further and otherwise the older way) {
   const auto older = formed(3);
   const auto planned = formed_as_planned(older);
   const auto led = [](routing::partition_map map) {
     ++map.version;
     return map;
   };
-  CAF_CHECK(adopts_formation(planned, older));
-  CAF_CHECK(!adopts_formation(older, planned));
-  CAF_CHECK(adopts_formation(older, led(planned)));
-  CAF_CHECK(!adopts_formation(led(planned), older));
+  CAF_CHECK(formation_rank(planned, true) < formation_rank(older, true));
+  CAF_CHECK(formation_rank(older, true) < formation_rank(planned, false));
+  CAF_CHECK(formation_rank(older, false) < formation_rank(led(planned), true));
 }
 
 CAF_TEST(a node that gets a whole log waits for its snapshot with all guests) {

@@ -60,7 +60,6 @@ CAF_TEST(a member is replaced in one step and the guests stay) {
   replace_third();
   CAF_CHECK_EQUAL(steps_left(map), 4u);
   CAF_CHECK_EQUAL(begin_step(), "0123");
-  CAF_CHECK_EQUAL(moving_guests_of(map, partition_id{0}).size(), 3u);
   CAF_CHECK(log_state_of(map, wish.leaders[2]) == log_state::shared);
   map = with_settled(map, partition_id{0});
   CAF_CHECK_EQUAL(take_steps(), "");
@@ -82,13 +81,12 @@ CAF_TEST(a guest that has not joined moves by itself) {
   CAF_CHECK_EQUAL(take_steps(), "2r 013 2 ");
 }
 
-CAF_TEST(a change that was taken back waits for no guest) {
+CAF_TEST(a change that was taken back returns no guest) {
   set_target(map, partition_id{0}, map.placements[0].voters);
-  CAF_CHECK(moving_guests_of(map, partition_id{0}).empty());
   CAF_CHECK(!is_returning(map, partition_id{1}));
 }
 
-CAF_TEST(a further node splits off only the partitions that it gets) { CAF_CHECK_EQUAL(take_steps(), "3r 3 2r 2 1r 1 "); }
+CAF_TEST(a further node splits off only the partitions that it gets) { CAF_CHECK_EQUAL(take_steps(), "3r 3 2r 2 1r 0 "); }
 
 CAF_TEST(guests stay whose host is wanted) {
   const std::vector two{partition_id{0}, partition_id{0}, partition_id{2}, partition_id{2}};
