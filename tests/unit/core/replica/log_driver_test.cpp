@@ -259,6 +259,15 @@ CAF_TEST(without disk space no snapshot is accepted) {
   CAF_CHECK_EQUAL(follower.driver.take({{}, all}, now).installed.size(), 1u);
 }
 
+CAF_TEST(pieces that wait for a disk without room are given up and raft is told) {
+  follower.disk->press(store_pressure::lagging);
+  follower.driver.take({{}, {pieces().front()}}, now);
+  CAF_CHECK(follower.driver.go_on_storing(now).inputs.empty());
+  follower.driver.on_room({}, false, now);
+  const auto told = follower.driver.go_on_storing(now).inputs;
+  CAF_CHECK(told.size() == 1 && std::holds_alternative<raft::snapshot_dropped>(told.front()));
+}
+
 CAF_TEST(a view is opened with a permit and ends with the leadership) {
   leader.may_send = false;
   CAF_CHECK(leader.order(raft::snapshot_order::what::open).inputs.empty());
