@@ -503,6 +503,7 @@ struct replica_status {
   std::map<node_id, log_index> followers;  // on the leader: what each is known to hold
   bool is_voter = false;                   // by the configuration that is in force here
   bool has_caught_up = false;              // with what its leader has committed
+  std::uint64_t received_snapshot_bytes = 0;
 };
 
 // partition's answer.

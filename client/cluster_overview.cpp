@@ -153,6 +153,7 @@ class replica_judge {
       // Without the number of its start, a node reports no readiness either.
       const bool is_silent = condition.start == 0;
       if (is_silent) silent_.insert(node);
+      for (const auto& replica : reply->replicas) progress_[node].bytes_received += replica.received_snapshot_bytes;
       standings_[node] = routing::standing_of(condition.is_ready || is_silent, condition.disk == disk_verdict::hanging, condition.troubles);
     }
   }

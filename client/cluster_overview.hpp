@@ -23,6 +23,7 @@ struct member_progress {
   std::size_t replicas_wanted = 0;        // that it holds, or is to get by the changes that are planned
   std::size_t replicas_being_copied = 0;  // they do not vote yet
   std::uint64_t entries_behind = 0;       // in the logs of the replicas that have data and are not up to date
+  std::uint64_t bytes_received = 0;       // of the snapshots that are on their way to it
 
   friend bool operator==(const member_progress&, const member_progress&) = default;
 };

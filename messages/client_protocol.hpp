@@ -313,6 +313,7 @@ struct replica_report {
   std::uint64_t standby_lag_ms = 0;  // from the leader: the age of `standby.reached`
   std::uint64_t promise_age_ms = 0;  // of the oldest promise whose outcome it does not know
   partition_id promise_anchor{};     // of that promise
+  std::uint64_t received_snapshot_bytes = 0;  // of the snapshot that is on its way to it
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -322,6 +323,7 @@ struct replica_report {
     if (class_version >= 1) archive& mode& backups;
     if (class_version >= 2) archive& digest& verified& standby& standby_lag_ms;
     if (class_version >= 3) archive& promise_age_ms& promise_anchor;
+    if (class_version >= 4) archive& received_snapshot_bytes;
   }
 };
 
@@ -426,7 +428,7 @@ BOOST_CLASS_VERSION(kahuna::messages::hello, 1)
 BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
 BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
-BOOST_CLASS_VERSION(kahuna::messages::replica_report, 3)
+BOOST_CLASS_VERSION(kahuna::messages::replica_report, 4)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 4)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 5)
@@ -438,7 +440,7 @@ inline constexpr std::array<growth, 2> growths_of<welcome>{{{1, 0}, {5, 1}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<client_request>{{{1, 0}, {5, 1}, {7, 2}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}, {8, 3}}};
+inline constexpr std::array<growth, 5> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}, {8, 3}, {9, 4}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<cluster_request>{{{1, 0}, {6, 1}, {8, 2}}};
 template <>

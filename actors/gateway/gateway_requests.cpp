@@ -233,6 +233,10 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
                     error{errc::unavailable, "partition 0 has no leader now; see that a majority of the nodes runs"});
     return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
   }
+  // Only the first map says since when the cluster exists, which tells its positions from those of a former cluster.
+  if (std::holds_alternative<kv::changes_request>(request.op) && state.settings.map.is_formed_as_planned &&
+      state.settings.level->formed_at_ms() == 0)
+    return answer(self, token, error{errc::unavailable, "the new cluster has not stored its partition map yet; retry"});
   const auto way_found = state.routes.find(request.op, way, state.settings.self, state.settings.map);
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;

@@ -103,7 +103,7 @@ replica_status status_of(const raft_peer_state& state) {
   const auto role = state.is_out_of_service ? raft::role_kind::follower : core.role();
   return {state.settings.partition, role,                 core.term(),     state.is_out_of_service ? no_node : core.leader(),
           core.commit_index(),      core.applied_index(), core.describe(), core.last_index(), core.match_indexes(),
-          core.members().is_voter(state.settings.self), !state.is_out_of_service && core.has_caught_up()};
+          core.members().is_voter(state.settings.self), !state.is_out_of_service && core.has_caught_up(), core.received_snapshot_bytes()};
 }
 
 }  // namespace

@@ -102,8 +102,13 @@ change_answer changed(const operator_command& command, const client::cluster_ove
   }
   const auto& coming = command.what == inspection::replace ? command.by : command.node;
   std::string alive, zone;
+  bool is_alive_leaving = false;
   for (const auto& member : overview.members) {
-    if (member.is_alive && alive.empty()) alive = member.address;
+    // A member that is being replaced is the last choice, because it will leave.
+    if (member.is_alive && (alive.empty() || is_alive_leaving)) {
+      alive = member.address;
+      is_alive_leaving = member.name == command.node;
+    }
     if (command.what == inspection::replace && member.name == command.node && !member.zone.empty()) zone = member.zone;
     if (command.what != inspection::remove && member.name == coming && member.state == routing::member_state::joining)
       answer.what = change_answer::state::waits_for_node;

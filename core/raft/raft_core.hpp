@@ -103,6 +103,8 @@ class raft_core {
   log_index applied_index() const { return applied_index_; }
   // Whether it has, but for a moment's entries, what its leader has committed: also of a leader itself, which finds that out first.
   bool has_caught_up() const;
+  // How much has arrived of the snapshot that it is receiving.
+  std::uint64_t received_snapshot_bytes() const { return incoming_ ? incoming_->taken_bytes : 0; }
   // In force here; without voters where nothing is known of the group yet.
   const configuration& members() const;
   // When this replica campaigns, should it hear of no leader.
@@ -183,6 +185,7 @@ class raft_core {
       shared_bytes data;
     };
     std::map<std::uint64_t, early_piece> early;
+    std::uint64_t taken_bytes = 0;
   };
 
   // A write on its way to the disk.

@@ -243,6 +243,7 @@ void raft_core::take_snapshot_request(node_id peer, const install_snapshot_reque
   receiving.early[request.number] = {request.is_last, request.data};
   for (auto piece = receiving.early.find(receiving.taken); piece != receiving.early.end(); piece = receiving.early.find(receiving.taken)) {
     if (piece->second.is_last) receiving.last_number = receiving.taken;
+    receiving.taken_bytes += piece->second.data.size();
     out_.snapshot_pieces.push_back({request.term, request.transfer, at, receiving.taken++, piece->second.is_last, std::move(piece->second.data),
                                     receiving.start.members});
     receiving.early.erase(piece);

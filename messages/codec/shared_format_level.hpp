@@ -14,7 +14,7 @@ class shared_format_level {
  public:
   explicit shared_format_level(format_level level = format_level_first) : level_(level) {}
 
-  // Unix time; 0: unknown. Set before the first level with watches.
+  // Unix time; 0: unknown. Set before the node admits a watch.
   std::uint64_t formed_at_ms() const { return formed_at_ms_.load(std::memory_order_acquire); }
   void note_formed(std::uint64_t at_ms) { formed_at_ms_.store(at_ms, std::memory_order_release); }
 

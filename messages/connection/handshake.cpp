@@ -30,7 +30,7 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
   if (!any_cluster && received.cluster_id != node.map.cluster_id)
     return final_refusal(errc::permission_denied,
                          "this node is of another cluster; check --initial-cluster, --partitions and --replication-factor, "
-                         "which must be the same on every node");
+                         "which must be the same on every node; a data directory keeps those of its first start");
   if (is_client) {
     if (received.client_id == 0) return final_refusal(errc::invalid_argument, "a client's id is missing from its hello");
     return version;

@@ -55,14 +55,10 @@ class Temporary(unittest.TestCase):
                 return {(one["term"], one.get("log")) for one in json.load(answer)["cluster"]["partitions"]}
 
         url = json.loads(self.start().stdout.readline())["url"]
+        first = terms_and_logs(url)
+        self.assertEqual(first, {(1, None), (2**40 + 1, "shared")})
         time.sleep(2)
-        # A younger node that does change its logs shows that there was time for it.
-        sharing = json.loads(self.start([*NODE, "--logs", "shared"]).stdout.readline())["url"]
-        deadline = time.monotonic() + 60
-        while all(log is None for _, log in terms_and_logs(sharing)):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
-        self.assertEqual(terms_and_logs(url), {(1, None)})
+        self.assertEqual(terms_and_logs(url), first)
 
     def test_an_import_fails_if_its_input_breaks(self):
         command = [f"{PROGRAMS}/kahuna-cli", "-c", json.loads(self.start().stdout.readline())["endpoint"], "import"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import socket
 import threading
 import time
@@ -56,7 +57,7 @@ class SlowLink:
 
 
 class SlowLinkTest(unittest.TestCase):
-    def catch_up(self, *options: str, missed_bytes: int = MISSED_BYTES, rate: int = RATE) -> None:
+    def catch_up(self, *options: str, missed_bytes: int = MISSED_BYTES, rate: int = RATE, is_emptied: bool = False) -> None:
         links: dict[int, SlowLink] = {}
 
         def relay(port: int) -> int:
@@ -72,7 +73,14 @@ class SlowLinkTest(unittest.TestCase):
                 succeeds(caller.set(f"photo-{number}", os.urandom(VALUE_BYTES), timeout="60s"))
             link = links[far.port]
             link.rate, link.carried = rate, 0
-            far.start()
+            if is_emptied:
+                shutil.rmtree(cluster.folder / far.name)
+                far.start("--rejoin")
+                received = wait_for("progress in `status`", lambda: sum(
+                    member["bytes_received"] for member in cluster.ask("status").get("catching_up", [])))
+                self.assertLessEqual(received, link.carried)
+            else:
+                far.start()
             wait_for("the missed bytes", lambda: link.carried >= missed_bytes, 60 + 2 * missed_bytes / rate)
             wait_for("a ready node", far.is_ready)
             print(f"{link.carried / missed_bytes:.3f} times the missed bytes")
@@ -83,6 +91,9 @@ class SlowLinkTest(unittest.TestCase):
 
     def test_a_log_for_each_partition(self) -> None:
         self.catch_up("--logs", "own")
+
+    def test_status_follows_the_snapshot_of_a_node_without_data(self) -> None:
+        self.catch_up(is_emptied=True)
 
     def test_a_link_on_which_pings_wait_for_seconds(self) -> None:
         self.catch_up(missed_bytes=3_000_000, rate=200_000)

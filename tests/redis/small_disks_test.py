@@ -15,7 +15,7 @@ import unittest
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
-from servers import PATIENCE_SECONDS, Cluster, Node, leader_of, wait_for
+from servers import Cluster, Node, leader_of, wait_for
 from nodes import KIB, MIB
 from resp import OK, Connection
 
@@ -32,7 +32,7 @@ class Sessions(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(3, memory=0, disk=DISK_BYTES, has_redis=True))
         wait_for("the format level to rise", lambda: self.cluster.ask("status")["format_level"] > 1)
         self.has_ended = threading.Event()
-        self.began = time.monotonic()
+        self.began = self.last_written_at = time.monotonic()
 
     def is_running_at(self, seconds: float) -> bool:
         """Waits until the trial has lasted this long, or has ended."""
@@ -59,6 +59,7 @@ class Sessions(unittest.TestCase):
                 if due:
                     turn += 1
                     time.sleep(0.1)
+            self.last_written_at = time.monotonic()
         return replies
 
     def change_configuration(self) -> list[str]:
@@ -104,8 +105,10 @@ class Sessions(unittest.TestCase):
             values, disks = threads.submit(self.change_configuration), threads.submit(self.watch_disks)
             try:
                 self.disturb()
-                for writer in writers:
-                    writer.result(SECONDS + PATIENCE_SECONDS)
+                # A busy machine takes longer than SECONDS, so only a lack of progress counts.
+                while not all(writer.done() for writer in writers):
+                    before = self.last_written_at
+                    wait_for("a session to be written", lambda: self.last_written_at != before or all(w.done() for w in writers))
             finally:
                 self.has_ended.set()
                 replies = sum((writer.result() for writer in writers), Counter[str]())

@@ -36,7 +36,8 @@ json::value told_progress(const client::member_progress& progress) {
   return {{"replicas_up_to_date", progress.replicas_up_to_date},
           {"replicas_wanted", progress.replicas_wanted},
           {"replicas_being_copied", progress.replicas_being_copied},
-          {"entries_behind", progress.entries_behind}};
+          {"entries_behind", progress.entries_behind},
+          {"bytes_received", progress.bytes_received}};
 }
 
 }  // namespace
@@ -105,6 +106,7 @@ std::string describe_progress(const client::member_progress& progress) {
   if (progress.replicas_being_copied != 0) text += ", " + std::to_string(progress.replicas_being_copied) + " being copied";
   if (const auto entries = progress.entries_behind; entries != 0)
     text += ", " + std::to_string(entries) + (entries == 1 ? " entry" : " entries") + " behind";
+  if (progress.bytes_received != 0) text += ", " + format_bytes(progress.bytes_received) + " received";
   return text;
 }
 

@@ -20,7 +20,7 @@ std::vector<cell> resource_cells(const client::member_overview& member);
 void put_resources(json::value& row, const client::member_overview& member);
 // Puts the field `activity`, with one number for each interval of the last hour.
 void put_activity(json::value& object, const client::cluster_overview& overview);
-// "12 of 48 replicas up to date, 1 being copied, 3200 entries behind".
+// "12 of 48 replicas up to date, 1 being copied, 3200 entries behind, 23MiB received".
 std::string describe_progress(const client::member_progress& progress);
 // Puts the fields `partitions_to_move` and `catching_up` of `status`, unless they are empty.
 void put_progress(json::value& object, const client::cluster_overview& overview);

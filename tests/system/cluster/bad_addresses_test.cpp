@@ -124,8 +124,15 @@ CAF_TEST(a foreign node at the address of a new member does not stop any node) {
   check_all_serve(others);
 }
 
-CAF_TEST(a founder with another timeout ends while the cluster is being formed) {
+CAF_TEST(founders may have different timeouts) {
   cluster nodes;
+  nodes.set_arguments(3, {"--election-timeout", "500"});
+  nodes.start_all_and_wait();
+  check_all_serve(nodes);
+}
+
+CAF_TEST(a founder with another timeout ends while a cluster with own logs is being formed) {
+  cluster nodes({.node_arguments = {"--logs", "own"}});
   nodes.start(1);
   CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return nodes.log(1).find(" started ") != std::string::npos; }));
   nodes.set_arguments(3, {"--election-timeout", "500"});

@@ -101,8 +101,13 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   if (!network) return;
   // Each node moves 20 partitions a second, so the cut begins among them.
   cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network});
-  // No log is shared until node 1 returns without this option.
+  // No log is shared until node 1 returns without this option. It takes part in the formation, so it decides the way.
   nodes.set_arguments(1, {"--logs", "own"});
+  for (const int node : {1, 2}) nodes.start(node);
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
+    const auto formed = nodes.view(1);
+    return formed && formed->has_leader_everywhere();
+  }, milliseconds(100)));
   nodes.start_all_and_wait();
   nodes.spread_leaders();
   nodes.settled_terms();

@@ -66,7 +66,7 @@ CAF_TEST(replacing a follower changes no term and aborts no transaction) {
   cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   const auto leader = nodes.busiest_leader();
-  const auto replaced = leader % 3 + 1, staying = replaced % 3 + 1;
+  const auto replaced = leader == 1 ? 2 : 1, staying = 6 - leader - replaced;
   const auto terms = terms_of(nodes, leader);
   set_all_keys({nodes.endpoint(leader)}, "before");
   auto teller = connect_or_fail({nodes.endpoint(leader)}, timeout);
@@ -75,13 +75,12 @@ CAF_TEST(replacing a follower changes no term and aborts no transaction) {
   for (int i = 0; i < 100; ++i) CAF_REQUIRE(open->set(set_of(key_of(i), "after")).has_value());
 
   const auto added = nodes.add_node();
-  const std::vector<std::string> command{"--timeout",
-                                         "60000",
-                                         "cluster",
-                                         "replace",
-                                         nodes.node_name(replaced),
-                                         nodes.node_name(added) + "=" + nodes.endpoint(added)};
-  CAF_REQUIRE_EQUAL(nodes.run_cli(leader, command).status, 0);
+  const auto command =
+      "cluster replace " + nodes.node_name(replaced) + " " + nodes.node_name(added) + "=" + nodes.endpoint(added);
+  const auto told = nodes.run_cli(leader, {"--timeout", "60000", "-e", command});
+  CAF_REQUIRE_EQUAL(told.status, 0);
+  // The new node is to join through a member that stays.
+  CAF_CHECK(told.output.find("--join " + nodes.endpoint(std::min(leader, staying))) != std::string::npos);
   nodes.start(added);
   CAF_REQUIRE(nodes.wait_for_end(replaced, timeout).has_value());
   CAF_CHECK(open->commit().has_value());

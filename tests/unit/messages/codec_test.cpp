@@ -529,6 +529,8 @@ CAF_TEST(queued reservations and the age of promises are written from format lev
   report.promise_age_ms = 300;
   report.promise_anchor = partition_id{7};
   CAF_CHECK_EQUAL(hex(encode(report, 8)), "03" + hex(encode(report, 7)).substr(2) + "ac0207");
+  report.received_snapshot_bytes = 5;
+  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "05");
   check_round_trip(report);
 }
 

@@ -28,5 +28,5 @@ export async function pauseThatEndsLateIsNoOutage(f) {
 export async function queuedCallsAreThrottledToo(f) {
   const { proxy, db } = await f.proxied({ timeout: 4000 });
   proxy.on(/^/, throttled(60_000));
-  await Promise.all(range(70).map(() => assert.rejects(db.get(f.key('a')), Overloaded)));
+  await despiteStandstills(() => Promise.all(range(70).map(() => assert.rejects(db.get(f.key('a')), Overloaded))));
 }

@@ -214,13 +214,13 @@ CAF_TEST(progress is shown without a warning) {
   auto overview = two_nodes(false, false);
   CAF_CHECK(!has(formatted(status_answer{overview}), "progress") && !has(formatted(status_answer{overview}, json_style), "catching_up"));
   overview.partitions_to_move = 36;
-  overview.members[1].progress = client::member_progress{12, 48, 1, 3200};
+  overview.members[1].progress = client::member_progress{12, 48, 1, 3200, 23U << 20U};
   overview.partitions[0].replicas[1].is_being_copied = true;
   CAF_CHECK(has(formatted(status_answer{overview}), "\nprogress     36 partitions to move\n"
-                                                    "progress     n2: 12 of 48 replicas up to date, 1 being copied, 3200 entries behind\n"));
+                                                    "progress     n2: 12 of 48 replicas up to date, 1 being copied, 3200 entries behind, 23MiB received\n"));
   CAF_CHECK_EQUAL(judge(overview).word, "healthy");
   for (const auto& row : status_rows(overview)) CAF_CHECK(row.back().t == tone::plain);
-  const std::string figures = R"("replicas_up_to_date":12,"replicas_wanted":48,"replicas_being_copied":1,"entries_behind":3200})";
+  const std::string figures = R"("replicas_up_to_date":12,"replicas_wanted":48,"replicas_being_copied":1,"entries_behind":3200,"bytes_received":24117248})";
   CAF_CHECK(has(formatted(status_answer{overview}, json_style), R"("partitions_to_move":36,"catching_up":[{"id":"n2","number":2,)" + figures + "]"));
   const auto listed = formatted(cluster_answer{overview}, json_style);
   CAF_CHECK(has(listed, R"("progress":{)" + figures) && has(listed, R"("being_copied_to":[2])"));
