@@ -68,8 +68,9 @@ struct fixture : gateway_on_port {
     end();
   }
 
-  void start(gateway_settings settings = {}) {
+  void start(gateway_settings settings = {}, bool is_formed_as_planned = false) {
     settings.map = routing::form_cluster({{"n1", "127.0.0.1:" + std::to_string(port)}}, 1, 1);
+    settings.map.is_formed_as_planned = is_formed_as_planned;
     partition = sys.spawn(silent_partition, heard);
     gateway_wiring wiring;
     wiring.partitions[partition_id{0}] = partition;
@@ -136,6 +137,20 @@ kv::operation claim_of(const std::string& name) {
 }  // namespace
 
 CAF_TEST_FIXTURE_SCOPE(gateway_waiting_tests, fixture)
+
+// Until then, the position of a former cluster would pass for one of this cluster.
+CAF_TEST(a new cluster admits no watch before it knows when it was formed) {
+  static shared_format_level level{format_level_max};
+  gateway_settings settings;
+  settings.level = &level;
+  start(std::move(settings), true);
+  const auto client = let_in(7);
+  CAF_REQUIRE(client->send(1, watch_of("a"), milliseconds(1'000)));
+  CAF_CHECK(failure(*client, 1).code == errc::unavailable);
+  CAF_CHECK_EQUAL(heard->asked(), 0U);
+  level.note_formed(unix_now_ms());
+  ask(*client, 2, watch_of("a"));
+}
 
 CAF_TEST(a partition is told which waiting clients have disconnected) {
   start();
