@@ -91,6 +91,7 @@ struct status_round {
       if (own == status.replicas.end() || shared == status.replicas.end()) continue;
       *own = *shared;
       own->partition = partition.partition;
+      own->received_snapshot_bytes = 0;  // they count for the host alone
     }
   }
 

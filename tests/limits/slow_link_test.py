@@ -64,7 +64,12 @@ class SlowLinkTest(unittest.TestCase):
             return links.setdefault(port, SlowLink(port)).port
 
         with Cluster(3, ["--election-timeout", "1s", *options], relay=relay) as cluster:
-            leader = cluster.ask("cluster")["partitions"][0]["leader"]
+            def only_leader() -> str | None:
+                leaders = {partition["leader"] for partition in cluster.ask("cluster")["partitions"]}
+                return leaders.pop() if len(leaders) == 1 else None
+
+            # Own logs gather their leaders after the formation, and a new leader does not know what is on its way.
+            leader = wait_for("one leader of all partitions", only_leader)
             far = next(node for node in reversed(cluster.nodes) if node.name != leader)
             far.end()
             caller = Http(cluster)
