@@ -307,7 +307,7 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     std::vector<log_entry> entries;
     const bool is_silent = now_ - follower.heard_at > options_.election_timeout;
     // Only its answers may be lost, and the entry that ended the log is all that it needs. So that is sent from where no answer is needed.
-    const bool is_told_the_end = is_silent && has_epoch_ended() && follower.match_index < epoch_ended_at_ && !KAHUNA_PLANTED("raft.end_not_told_to_the_silent");
+    const bool is_told_the_end = is_silent && has_epoch_ended() && follower.match_index < epoch_ended_at_;
     if (is_told_the_end) follower.next_index = epoch_ended_at_;
     if (is_told_the_end)
       entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);

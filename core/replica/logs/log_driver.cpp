@@ -590,7 +590,7 @@ bool log_driver::prepare_to_change_voters(const std::vector<node_id>& voters, co
     const bool is_here = core != nullptr && core->is_in_charge();
     const bool has_entry = is_here && core->applied_index() != begin_of_epoch(epoch_of(core->applied_index()));
     if (is_here && !has_entry && core->is_serving() && core->proposals().is_empty()) core->propose_empty_entry();
-    has_all_guests_ = has_all_guests_ && (has_entry || KAHUNA_PLANTED("logs.voters_change_without_a_guest"));
+    has_all_guests_ = has_all_guests_ && has_entry;
   }
   // A change that is taken back must not wait for a guest.
   return has_all_guests_ || voters == settings_.raft_state().members.voters;

@@ -78,14 +78,15 @@ void cluster_simulation::audit_cut_link() {
       static_cast<std::uint32_t>(world_.draw(world_.options.fixed_host().value + 1, world_.options.partitions - 1))};
   const auto count = static_cast<int>(board_.nodes.size());
   for (int change = 0; change < 2; ++change) {
+    // A log that has ended rests, and needs no leader.
     run_until(world_.now() + audit_timeout_us, "a log has no leader", [&] {
-      return is_everything_served() && leader_of_log(partition) != nullptr &&
+      return is_everything_served() && (!is_home(partition) || leader_of_log(partition) != nullptr) &&
              leader_of_log(world_.options.fixed_host()) != nullptr;
     });
     const auto shared = static_cast<int>(leader_of_log(world_.options.fixed_host())->id().value) - 1;
     const auto other = (shared + static_cast<int>(world_.draw(1, count - 1))) % count;
-    leader_of_log(partition)->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(),
-                                                                           raft::handover_kind::forced);
+    if (auto* leader = leader_of_log(partition))
+      leader->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(), raft::handover_kind::forced);
     world_.run_until(world_.now() + 200 * ms);
     change_log(partition);
     world_.run_until(world_.now() + world_.draw(0, (world_.options.delay_ms_max + world_.options.disk_ms_max) * 2 * ms));
