@@ -2,8 +2,10 @@
 
 Usage: build.py OUT VERSION
 
-The page docs/A/B.md becomes A/B.html, and docs/README.md becomes index.html and the navigation. markdown-it renders the pages, because
-it reads lists and tables as GitHub does, which the parser of MkDocs does not. The search of MkDocs also needs a web server.
+The page docs/A/B.md becomes A/B.html. docs/README.md gives the navigation, and follows the opening of the README in index.html.
+
+markdown-it renders the pages, because it reads lists and tables as GitHub does, which the parser of MkDocs does not. The search of
+Debian 12's Material for MkDocs also needs a web server.
 """
 
 # mypy finds the libraries only where scripts/manual has installed them.
@@ -19,6 +21,7 @@ import shutil
 import sys
 from collections import defaultdict
 from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import Path
 from string import Template
 
@@ -33,6 +36,9 @@ DOCS = HERE.parent / "docs"
 COPIED = HERE / "style.css", HERE / "manual.js", HERE / "search.js", HERE.parent / "ports/console/icon.svg"
 LUNR = Path("/usr/share/javascript/lunr/lunr.min.js")
 SECTIONS_FILE = "sections.js"
+# Neighbouring sections with these headings become tabs.
+TAB_TITLES = "Shell", "curl", "Python", "JavaScript", "C++"
+PROMPT = re.compile(r"(?:\$|kahuna\*?>) ")
 
 
 @dataclass
@@ -60,11 +66,63 @@ class Page:
         return posixpath.relpath(path, posixpath.dirname(self.path) or ".")
 
 
-def highlight(code: str, language: str, _: str) -> str:
-    # The lexer for consoles knows only the prompts of bash.
-    if language in ("", "text", "console"):
-        return ""
-    return str(pygments.highlight(code, get_lexer_by_name(language), HtmlFormatter(nowrap=True)))
+def transcript(code: str) -> str:
+    """Marks the prompts, the commands and the output of a terminal. The lexer of Pygments knows only the prompts of bash."""
+    marked = ""
+    is_typed = is_continued = False
+    for line in code.splitlines(keepends=True):
+        prompt = PROMPT.match(line) or (re.match("> ", line) if is_typed else None)
+        is_typed = bool(prompt) or is_continued
+        is_continued = is_typed and line.endswith("\\\n")
+        if prompt:
+            marked += f'<span class="prompt">{html.escape(prompt[0])}</span>'
+        tag = "kbd" if is_typed else "samp"
+        marked += f"<{tag}>{html.escape(line[prompt.end() if prompt else 0:])}</{tag}>"
+    return marked
+
+
+def code_block(block: Token, before: Token) -> str:
+    code, language = block.content, block.info
+    if language == "console" or PROMPT.match(code):
+        kind, body = "transcript", transcript(code)
+    elif language == "text" and before.type == "fence":
+        kind, body = "output", f"<samp>{html.escape(code)}</samp>"
+    elif language in ("", "text"):
+        kind, body = "diagram" if re.search("[─←]", code) else "code", html.escape(code)
+    else:
+        kind, body = "code", pygments.highlight(code, get_lexer_by_name(language), HtmlFormatter(nowrap=True))
+    return f'<div class="block {kind}"><pre><code>{body}</code></pre></div>\n'
+
+
+def label_cells(tokens: list[Token]) -> None:
+    """Gives each cell the heading of its column, because a narrow screen shows the cells of a row below each other."""
+    labels: list[str] = []
+    column = 0
+    for token, content in zip(tokens, tokens[1:]):
+        if token.type == "table_open":
+            labels = []
+        elif token.type == "tr_open":
+            column = 0
+        elif token.type == "th_open":
+            labels.append(plain_text(content))
+        elif token.type == "td_open":
+            token.attrSet("data-label", labels[column])
+            column += 1
+
+
+def with_tabs(body: str) -> str:
+    """Groups the sections that show one task in several languages. manual.js adds the tabs."""
+    def level_if_tab(section: str) -> str:
+        heading = re.match(r"<(h[2-6]) [^>]*>([^<]*)", section)
+        return heading[1] if heading and heading[2] in TAB_TITLES else ""
+
+    grouped = ""
+    for level, group in groupby(re.split(r"(?=<h[2-6] )", body), level_if_tab):
+        sections = list(group)
+        if level and len(sections) > 1:
+            sections = ['<div class="tabs">\n', *(f"<section>\n{section}</section>\n" for section in sections), "</div>\n"]
+        grouped += "".join(sections)
+    return grouped
 
 
 def in_site(link: str) -> str:
@@ -87,8 +145,16 @@ def new_anchor(title: str, sections: list[Section]) -> str:
     return anchor
 
 
+def markdown_of(source: Path) -> str:
+    text = source.read_text(encoding="utf-8")
+    if source != DOCS / "README.md":
+        return text
+    opening = (DOCS.parent / "README.md").read_text(encoding="utf-8").partition("\n## ")[0]
+    return opening.replace("](docs/", "](") + "\n" + text.partition("\n")[2]
+
+
 def render(parser: MarkdownIt, source: Path) -> Page:
-    tokens = parser.parse(source.read_text(encoding="utf-8"))
+    tokens = parser.parse(markdown_of(source))
     if not tokens or tokens[0].tag != "h1":
         raise SystemExit(f"{source} does not begin with a title; add a line that begins with #")
     sections: list[Section] = []
@@ -105,7 +171,8 @@ def render(parser: MarkdownIt, source: Path) -> Page:
             if part.type == "link_open":
                 links.append((in_site(str(part.attrGet("href"))), words.content))
                 part.attrSet("href", links[-1][0])
-    body = parser.renderer.render(tokens, parser.options, {})
+    label_cells(tokens)
+    body = with_tabs(parser.renderer.render(tokens, parser.options, {})).replace("<li>[ ] ", '<li class="task">')
     body = body.replace("<table>", '<div class="scroll"><table>').replace("</table>", "</table></div>")
     body = re.sub(r'(<h[2-6] id="([^"]*)">)(.*)(</h)', r'\1\3<a class="anchor" href="#\2" aria-label="Link to this section">#</a>\4', body)
     return Page(in_site(source.relative_to(DOCS).as_posix()), re.sub(r"<!--.*?-->\n?", "", body), sections, links)
@@ -171,7 +238,8 @@ def main() -> None:
     if len(sys.argv) != 3:
         raise SystemExit(__doc__)
     out, version = Path(sys.argv[1]), sys.argv[2]
-    parser = MarkdownIt("commonmark", {"highlight": highlight}).enable("table")
+    parser = MarkdownIt("commonmark").enable("table")
+    parser.add_render_rule("fence", lambda _, tokens, at, *__: code_block(tokens[at], tokens[at - 1]))
     pages = {page.path: page for page in (render(parser, source) for source in sorted(DOCS.rglob("*.md")))}
     chapters = chapters_of(pages)
     order = [page for listed in chapters.values() for page in listed]

@@ -1,19 +1,19 @@
-// The page of results. lunr indexes the sections of sections.js in the browser, so the search needs no server.
+// The search and its results. lunr indexes the sections of sections.js in the browser, so the search needs no server.
 // It is no module, because a page that is opened as a file may not load modules.
 /* global lunr, manualSections */
+/* exported resultsFor */
 'use strict';
 
 const pagesMax = 20;
 const sectionsPerPageMax = 3;
 const excerptLength = 220;
+// The rest of a pasted text is ignored.
+const questionLengthMax = 300;
+// The work of lunr's fuzzy matching grows with the square of a word's length.
+const fuzzyLengthMax = 20;
 
-// Usual words, and those that the manual has for the same thing.
-const synonyms = {
-  accident: 'mistake', accidental: 'mistake', add: 'adding', corrupt: 'damaged', crash: 'down', dead: 'down', die: 'down lost',
-  died: 'down lost', disaster: 'standby', drift: 'wrong', hammer: 'causes load', ip: 'address', k8s: 'kubernetes', majority: 'quorum',
-  noisy: 'causes load', oom: 'memory', ram: 'memory', rotate: 'renew or change', server: 'node', shard: 'partition', skew: 'wrong',
-  ssl: 'securing', tls: 'securing',
-};
+// Abbreviations and colloquial words. The words of the trade belong in the manual's headings and text instead.
+const synonyms = { dead: 'down', die: 'down lost', died: 'down lost', hammer: 'causes load', k8s: 'kubernetes', server: 'node', ssl: 'tls' };
 
 // Words are also split at underscores and hyphens, so `max-age` finds `--history-max-age`.
 lunr.tokenizer.separator = /[^\p{L}\p{N}]+/u;
@@ -39,7 +39,8 @@ const index = lunr(function describe() {
 });
 
 // Returns a list of the best sections for each page that matches, with the best page first.
-function search(question) {
+function search(typed) {
+  const question = typed.slice(0, questionLengthMax);
   const asked = stemsOf(question);
   if (asked.length === 0) return [];
   const added = Object.entries(synonyms).filter(([word]) => asked.includes(stemsOf(word)[0])).flatMap(([, own]) => stemsOf(own));
@@ -50,7 +51,7 @@ function search(question) {
       const isKnown = stem in index.invertedIndex;
       query.term(stem, { usePipeline: false });
       if (!isKnown) query.term(stem, { usePipeline: false, wildcard: lunr.Query.wildcard.TRAILING });
-      if (!isKnown && stem.length > 4) query.term(stem, { usePipeline: false, editDistance: 1 });
+      if (!isKnown && stem.length > 4 && stem.length <= fuzzyLengthMax) query.term(stem, { usePipeline: false, editDistance: 1 });
     }
   });
   // A section with all the words comes before one that only repeats some of them. One that has the very phrase, such as the
@@ -95,29 +96,18 @@ function excerptOf({ text, stems }) {
   return excerpt;
 }
 
-function resultOf([best, ...others]) {
-  const link = (section, text) => element('a', { href: `${section.page}#${section.anchor}` }, text);
+function resultOf([best, ...others], top) {
+  const link = (section, text) => element('a', { href: new URL(`${section.page}#${section.anchor}`, top) }, text);
   const item = element('li', {}, link(best, best.heading === best.title ? best.title : `${best.title} › ${best.heading}`), excerptOf(best));
   const more = others.flatMap((section) => [' · ', link(section, section.heading)]).slice(1);
   if (more.length > 0) item.append(element('p', { className: 'faint' }, 'Also on this page: ', ...more));
   return item;
 }
 
-function show(question) {
+// Returns the element that shows the results. Its links are relative to the URL `top`.
+function resultsFor(question, top) {
   const pages = search(question);
-  const advice = question.trim() === '' ? 'Type what you are looking for.' : 'No page matches. Try other words.';
-  document.getElementById('_summary').textContent = pages.length > 0 ? '' : advice;
-  document.getElementById('_results').replaceChildren(...pages.map(resultOf));
-}
-
-// tests/manual/site_test.py runs the search without a page.
-if (globalThis.document) {
-  const field = document.getElementById('_query');
-  field.value = new URLSearchParams(location.search).get('q') ?? '';
-  field.addEventListener('input', () => {
-    show(field.value);
-    history.replaceState(null, '', `?q=${encodeURIComponent(field.value)}`);
-  });
-  field.focus();
-  show(field.value);
+  if (pages.length > 0) return element('ol', { className: 'results' }, ...pages.map((sections) => resultOf(sections, top)));
+  const advice = stemsOf(question.slice(0, questionLengthMax)).length > 0 ? 'No page matches. Try other words.' : 'Type what you are looking for.';
+  return element('p', { role: 'status' }, advice);
 }

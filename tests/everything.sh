@@ -61,7 +61,7 @@ inputs_of() {
     tsan) threaded_folders; printf '%s\n' "${sanitized[@]}" tests/limits scripts/instrumented-caf tests/tsan.supp ;;
     lint) printf '%s\n' "${release[@]}" .clang-tidy scripts/tidy.py ;;
     timing) printf '%s\n' "${release[@]}"; git grep --untracked -liE 'time_?limit|asserts_times' -- tests/{clients,limits,manual,redis,support,system} ;;
-    browser) printf '%s\n' "${release[@]}" ports/console tests/clients/console ;;
+    browser) printf '%s\n' "${release[@]}" ports/console tests/clients/console site tests/manual/site_browser_test.mjs ;;
     older_upgrades) printf '%s\n' "${release[@]}" "${upgrade_tests[@]}" core/base/format_level.hpp messages/codec ;;
     package) printf '%s\n' "${release[@]}" cmake Containerfile debian scripts/{archive,package} tests/package ;;
     debian13) printf '%s\n' "${release[@]}" cmake scripts/common.sh tests/debian13.sh ;;

@@ -10,6 +10,13 @@ kahuna_add_test(manual_site unit 300 COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE
 kahuna_add_test(manual_chart unit 300 COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/tests/measurements/chart.py --check)
 kahuna_add_test(manual_scale_out unit 300 COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/scale_out_test.py)
 
+# Only for scripts/test browser, which installs what it needs.
+find_program(CHROMIUM_PROGRAM chromium)
+if(CHROMIUM_PROGRAM AND EXISTS ${PROJECT_BINARY_DIR}/browser/node_modules/playwright-core)
+  kahuna_add_test(manual_browser browser 600
+    COMMAND ${NODE_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/site_browser_test.mjs ${CHROMIUM_PROGRAM} ${PROJECT_BINARY_DIR}/browser)
+endif()
+
 file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md
   ${PROJECT_SOURCE_DIR}/docs/reference/errors.md)
 set(programs ${CMAKE_CURRENT_BINARY_DIR}/manual_programs.cpp)

@@ -1,4 +1,4 @@
-"""Reads the parts of a Markdown page that the tests of the manual need: code blocks, links and anchors."""
+"""Reads the parts of a Markdown page that the tests of the manual need: code blocks, links, tables and anchors."""
 
 from __future__ import annotations
 
@@ -55,6 +55,34 @@ def links_of(page: Page) -> list[tuple[int, str]]:
     text = re.sub(r"(`+)(?:(?!\n\n).)+?\1", lambda code: "\n" * code[0].count("\n"), page.prose, flags=re.DOTALL)
     forms = r"""\]\(\s*([^\s)]*)[^)]*\)|^\[[^\]]+\]: +(\S+)|\b(?:src|href)="([^"]*)\""""
     return [(text.count("\n", 0, link.start()) + 1, link[link.lastindex or 0]) for link in re.finditer(forms, text, re.MULTILINE)]
+
+
+def cells_of(row: str) -> list[str]:
+    """A bar ends a cell even within code, unless it is escaped."""
+    return re.split(r"(?<!\\)\|", row.strip().removeprefix("|").removesuffix("|"))
+
+
+def faults_of_tables(page: Page) -> list[tuple[int, str]]:
+    """The lines that a browser would show as text with bars, or with cells that are lost or misplaced."""
+    faults: list[tuple[int, str]] = []
+    lines = page.prose.split("\n")
+    columns = 0
+    for number, (line, following) in enumerate(zip(lines, [*lines[1:], ""]), 1):
+        is_row = line.lstrip().startswith("|")
+        is_heading = is_row and all(re.fullmatch(r" *:?-+:? *", cell) for cell in cells_of(following))
+        if not is_row:
+            if columns and line.strip():
+                faults.append((number, "this line becomes a row; put an empty line before it"))
+            columns = 0
+        elif is_heading and columns:
+            faults.append((number, "this heading becomes a row of the table above; put an empty line before it"))
+        elif is_heading:
+            columns = len(cells_of(line))
+        elif not columns:
+            faults.append((number, "this row is in no table; remove the empty line before it"))
+        elif len(cells_of(line)) != columns:
+            faults.append((number, f"this row has {len(cells_of(line))} cells instead of {columns}; write a bar within a cell as \\|"))
+    return faults
 
 
 def anchors_of(page: Page) -> set[str]:
