@@ -299,8 +299,9 @@ struct peer_seen {
   format_level level = format_level_first;  // that it speaks, where it is connected
 };
 
-// Any actor → cluster: what is wrong with this node, under the name of what it concerns ("disk"); an empty text: nothing is any more.
+// Any actor → cluster: what is wrong with this node, or that a trouble is over if the text is empty.
 struct trouble_told {
+  // The kind, by which the console chooses a remedy: "disk". If there can be several of a kind, a colon and a name follow.
   std::string about;
   std::string text;
 };
@@ -504,6 +505,7 @@ struct replica_status {
   bool is_voter = false;                   // by the configuration that is in force here
   bool has_caught_up = false;              // with what its leader has committed
   std::uint64_t received_snapshot_bytes = 0;
+  log_index long_committed{};  // see routing::commit_history
 };
 
 // partition's answer.

@@ -346,6 +346,7 @@ int main(int argc, char** argv) {
     connect_options.session.changed = [&events](client::session_certainty) { events.ring(); };
   }
   connect_options.is_pinned = chosen.transfer.has_value();
+  connect_options.is_backup = chosen.transfer && std::holds_alternative<cli::backup_command>(*chosen.transfer);
   const bool moves = chosen.transfer && std::holds_alternative<cli::move_command>(*chosen.transfer);
   const auto standby_login = moves ? connect_options : client::client_options{};
   auto connection = client::client::connect(std::move(connect_options));

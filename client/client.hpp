@@ -74,6 +74,8 @@ struct client_options {
   std::string zone{};
   // false: the client connects only to the endpoints, which forward its requests.
   bool dials_members = true;
+  // The program makes a backup, so `top` shows its load under that name.
+  bool is_backup = false;
 };
 
 struct access_report;

@@ -525,6 +525,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         options.certs, state.login != nullptr ? security::own_certificate::unused : security::own_certificate::if_there);
   state.hello.role = messages::connection_role::client;
   state.hello.client_id = random_number();
+  if (options.is_backup) state.hello.zone = messages::backup_mark;
   if (options.is_relay) state.hello.zone = messages::relay_mark;
   client_core_options core_options;
   core_options.endpoints = std::move(options.endpoints);

@@ -45,6 +45,7 @@ struct client_actor_options {
   bool is_pinned = false;
   std::string zone{};
   bool dials_members = true;
+  bool is_backup = false;
 };
 
 // Answered once a node has said welcome; with an error once all that answer refuse, or where none did within `patience`.

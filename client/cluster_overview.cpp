@@ -7,12 +7,15 @@
 
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/disk_room.hpp"
+#include "core/routing/membership/commit_history.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "core/routing/membership/replica_census.hpp"
 
 namespace kahuna::client {
 
 namespace {
+
+constexpr format_level format_level_of_common_options = 9;
 
 struct heard {
   std::map<node_id, const messages::cluster_reply*> answered;
@@ -124,14 +127,19 @@ std::string differing_partitions(const cluster_overview& overview, node_id node)
   return "its data differs from that of other replicas in partition " + numbers + "; \"cluster verify\" says what to do";
 }
 
-// Adds a trouble for each partition that this node leads, and whose oldest promise has outlasted a usual election.
-void add_old_promises(const heard& all, node_id node, std::vector<std::string>& troubles) {
+void add_trouble(member_overview& member, std::string kind, std::string text) {
+  member.trouble_kinds.push_back(std::move(kind));
+  member.troubles.push_back(std::move(text));
+}
+
+// Adds a trouble for each partition that this member leads, and whose oldest promise has outlasted a usual election.
+void add_old_promises(const heard& all, member_overview& member) {
   constexpr std::uint64_t old_ms = 5'000;
-  const auto reply = all.answered.find(node);
+  const auto reply = all.answered.find(node_id{member.number});
   if (reply == all.answered.end()) return;
   for (const auto& replica : reply->second->replicas)
     if (const auto anchor = std::to_string(replica.promise_anchor.value); replica.promise_age_ms >= old_ms)
-      troubles.push_back("a transaction has blocked keys of partition " + std::to_string(replica.partition.value) + " for " +
+      add_trouble(member, "blocked keys", "a transaction has blocked keys of partition " + std::to_string(replica.partition.value) + " for " +
                          std::to_string(replica.promise_age_ms / 1000) + " s, and only partition " + anchor +
                          " can decide it; see that a majority of its replicas runs");
 }
@@ -170,6 +178,9 @@ class replica_judge {
       const node_id node{member.number};
       const auto& come = progress_[node];
       if (standing(node) != routing::node_standing::failed && come.replicas_up_to_date < come.replicas_wanted) member.progress = come;
+      // The node itself reports this only seconds later, and not at all if it lacks few entries.
+      if (standing(node) == routing::node_standing::sound && left_behind_.contains(node))
+        add_trouble(member, "lag", "it has not caught up yet: it lacks writes that are more than " + std::to_string(routing::commit_history::age.count()) + " s old");
     }
   }
 
@@ -184,7 +195,10 @@ class replica_judge {
     const auto* leading = report_of(all_, log.leader, log.partition);
     routing::replica_reading reading{standing(node)};
     if (own != nullptr) reading.committed = own->commit_index;
-    if (leading != nullptr) reading.leader_committed = leading->commit_index;
+    if (leading != nullptr) {
+      reading.leader_committed = leading->commit_index;
+      reading.long_committed = leading->long_committed;
+    }
     reading.is_following = own != nullptr && leading != nullptr && own->term == leading->term && are_linked(all_, node, log.leader);
     return reading;
   }
@@ -213,6 +227,7 @@ class replica_judge {
       replica.is_being_copied = std::ranges::count(map_.placements[id.value].voters, node) == 0;
       const bool counts = replica.is_being_copied ? routing::counts_in_target(reading) : routing::is_up_to_date(reading);
       if (counts) counting.insert(node);
+      if (!replica.is_being_copied && routing::is_left_behind(reading)) left_behind_.insert(node);
       auto& come = progress_[node];
       ++come.replicas_wanted;
       // Without a leader, no voter is known to be behind.
@@ -225,6 +240,9 @@ class replica_judge {
       if (reading.leader_committed && !reading.is_empty() && summed_.emplace(node, log.partition).second)
         come.entries_behind += routing::entries_between(*reading.committed, *reading.leader_committed);
     }
+    const auto& voters = map_.placements[id.value].voters;
+    const auto able = std::ranges::count_if(voters, [&](node_id node) { return counting.contains(node); });
+    partition.lacks_quorum = !partition.leader && 2 * static_cast<std::size_t>(able) <= voters.size();
     return counting;
   }
 
@@ -242,6 +260,7 @@ class replica_judge {
   const heard& all_;
   std::map<node_id, routing::node_standing> standings_;  // of the nodes that have answered
   std::set<node_id> silent_;                             // those that never report a lack of readiness
+  std::set<node_id> left_behind_;                        // those with a voter that lacks old entries
   std::map<node_id, member_progress> progress_;
   std::set<std::pair<node_id, partition_id>> summed_;  // the logs whose entries are in `progress_`
 };
@@ -315,18 +334,22 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     rooms[member.id] = condition.disk_room;
     if (!all.answered.contains(member.id) && !all.reached.contains(member.id)) away.insert(member.id);
     overview.history_options.push_back(condition.history_options);
-    if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
-      condition.troubles.emplace_back("drained: it leads nothing until its next start");
-    if (auto differing = differing_partitions(overview, member.id); !differing.empty()) condition.troubles.push_back(std::move(differing));
-    add_old_promises(all, member.id, condition.troubles);
     overview.history_since_ms = std::max(overview.history_since_ms, condition.history_since_ms);
     overview.members.push_back({member.name, member.address, all.answered.contains(member.id), led[member.id], held[member.id], member.state, member.zone,
                                 std::move(condition.troubles), condition.level, condition.merged, member.id.value, condition.openness, condition.certificate_until_ms,
                                 std::move(condition.program_version), std::move(condition.http_address), answered_by(all, member.id)});
-    overview.members.back().is_disk_full = condition.disk_room >= routing::disk_room::full;
+    auto& added = overview.members.back();
+    added.is_disk_full = condition.disk_room >= routing::disk_room::full;
+    added.trouble_kinds = std::move(condition.trouble_kinds);
+    added.trouble_kinds.resize(added.troubles.size());
+    if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
+      add_trouble(added, "drain", "drained: it leads nothing until its next start");
+    if (auto differing = differing_partitions(overview, member.id); !differing.empty()) add_trouble(added, "difference", std::move(differing));
+    add_old_promises(all, added);
     if (const auto reply = all.answered.find(member.id); reply != all.answered.end()) {
-      overview.members.back().load = reply->second->load;
-      overview.members.back().report = reply->second->report;
+      added.load = reply->second->load;
+      added.report = reply->second->report;
+      if (condition.level >= format_level_of_common_options) added.common_options = std::move(condition.common_options);
     }
   }
   for (auto& partition : overview.partitions) partition.takes_data = routing::room_of(map.placements[partition.id], rooms, away).takes_data;

@@ -17,13 +17,13 @@
 
 namespace kahuna::client {
 
-// How far a member has come that gets replicas or is behind.
+// The progress of a member that is receiving replicas, or is catching up.
 struct member_progress {
-  std::size_t replicas_up_to_date = 0;    // they vote, and have caught up
-  std::size_t replicas_wanted = 0;        // that it holds, or is to get by the changes that are planned
-  std::size_t replicas_being_copied = 0;  // they do not vote yet
-  std::uint64_t entries_behind = 0;       // in the logs of the replicas that have data and are not up to date
-  std::uint64_t bytes_received = 0;       // of the snapshots that are on their way to it
+  std::size_t replicas_up_to_date = 0;    // These vote, and have caught up.
+  std::size_t replicas_wanted = 0;        // The member holds these, or will get them by planned changes.
+  std::size_t replicas_being_copied = 0;  // These do not vote yet.
+  std::uint64_t entries_behind = 0;       // Replicas that have no data yet are left out.
+  std::uint64_t bytes_received = 0;       // This much has arrived of the snapshots that it is receiving.
 
   friend bool operator==(const member_progress&, const member_progress&) = default;
 };
@@ -49,6 +49,9 @@ struct member_overview {
   std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
   bool is_disk_full = false;
   std::optional<member_progress> progress{};  // none if it has all its replicas, or has failed
+  std::vector<std::string> trouble_kinds{};   // what each of `troubles` is about: "disk"; "" if an older release reports it
+  // The options that all nodes should have alike, where they are not the defaults: "--logs own". None if the node does not say.
+  std::optional<std::vector<std::string>> common_options{};
 };
 
 // Where a replica stands, of which its node told.
@@ -80,6 +83,7 @@ struct partition_overview {
   kv::verification_result verified{};  // the newest one that a replica knows
   bool takes_data = true;              // as far as the disks are concerned
   bool is_between_leaders = false;     // it has no leader for a moment, because it changes its voters or its log
+  bool lacks_quorum = false;           // it has no leader, and too few of its voters could elect one
 
   // The leader's own replica, where its node answered.
   const replica_state* leading() const;
@@ -106,6 +110,7 @@ struct cluster_overview {
   std::vector<routing::history_usage> history_usage{};  // of one replica of each partition, by rising prefix
   std::vector<routing::history_setting> history_options{};  // of the nodes
   std::size_t partitions_to_move = 0;  // they are to get other voters
+  std::vector<std::string> foreign_endpoints{};  // the client's endpoints that lead to another cluster
 };
 
 // Returns the entries of `history_usage` for removed rules whose keys have lost more history than the keys around them.

@@ -170,8 +170,10 @@ result<settings> read_command_line(int argc, const char* const* argv) {
   settings given;
   for (const auto& [name, value] : values) {
     const auto* texts = boost::any_cast<std::vector<std::string>>(&value.value());
-    if (texts != nullptr && texts->size() > 1) return wrong("--" + name + " is given " + std::to_string(texts->size()) + " times; give it once");
-    given[name] = {texts != nullptr ? texts->front() : "true", "--" + name};
+    // The command that `cluster add` prints may have these, and scripts append their own to it.
+    const bool may_repeat = name == "election-timeout" || name == "heartbeat-interval" || name == "logs" || name == "max-value-size";
+    if (texts != nullptr && texts->size() > 1 && !may_repeat) return wrong("--" + name + " is given " + std::to_string(texts->size()) + " times; give it once");
+    given[name] = {texts != nullptr ? texts->back() : "true", "--" + name};
   }
   return given;
 }
@@ -585,6 +587,19 @@ result<node_options> parse_temporary(const settings& given) {
 }
 
 }  // namespace
+
+std::vector<std::string> common_options(const node_options& options) {
+  const node_options usual;
+  const auto time = [](std::uint32_t ms) { return ms % 1000 == 0 ? std::to_string(ms / 1000) + 's' : std::to_string(ms) + "ms"; };
+  constexpr std::size_t mib = 1 << 20;
+  const auto size = options.max_value_size;
+  std::vector<std::string> found;
+  if (options.election_timeout_ms != usual.election_timeout_ms) found.push_back("--election-timeout " + time(options.election_timeout_ms));
+  if (options.heartbeat_interval_ms != usual.heartbeat_interval_ms) found.push_back("--heartbeat-interval " + time(options.heartbeat_interval_ms));
+  if (!options.shares_log) found.emplace_back("--logs own");
+  if (size != usual.max_value_size) found.push_back("--max-value-size " + (size % mib == 0 ? std::to_string(size / mib) + "MiB" : std::to_string(size)));
+  return found;
+}
 
 result<std::variant<information, node_options>> load_node_options(int argc, const char* const* argv, const char* const* environment) {
   using outcome = std::variant<information, node_options>;

@@ -77,6 +77,9 @@ struct node_options {
   std::vector<std::string> doubtful_units;      // a sentence for each that was probably meant with another unit
 };
 
+// Returns the options that all nodes should have alike, where they are not the defaults: "--logs own".
+std::vector<std::string> common_options(const node_options& options);
+
 // What --help and --version print.
 struct information {
   std::string text;

@@ -42,6 +42,8 @@ inline constexpr std::uint32_t handshake_frame_bytes_max = 4096;
 inline constexpr std::size_t zone_bytes_max = 64;
 // In the hello of a client that passes on the requests of a node's http port, which counts their addresses itself.
 inline constexpr std::string_view relay_mark = "http";
+// In the hello of a client that makes a backup, so that `top` can name it.
+inline constexpr std::string_view backup_mark = "backup";
 inline constexpr std::size_t frame_header_bytes = 4;  // the length; the kind is the first byte counted
 
 // The largest frame after the handshake, in a cluster whose values have at most this many bytes: a set carries up to two
@@ -107,7 +109,7 @@ struct hello {
   std::uint64_t client_id = 0;    // for a client: random, the first half of its request identities; never 0
   std::uint32_t election_timeout_ms = 0;  // for a node: the replicas that follow it are bound for so long
   bool is_probe = false;          // for a node: only asks whether it would be accepted, and is not remembered
-  std::string zone{};             // for a node: its location as configured, at most zone_bytes_max; for a client: relay_mark or empty
+  std::string zone{};             // for a node: its location as configured, at most zone_bytes_max; for a client: one of the marks, or empty
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -314,6 +316,7 @@ struct replica_report {
   std::uint64_t promise_age_ms = 0;  // of the oldest promise whose outcome it does not know
   partition_id promise_anchor{};     // of that promise
   std::uint64_t received_snapshot_bytes = 0;  // of the snapshot that is on its way to it
+  log_index long_committed{};                 // see routing::commit_history
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -323,7 +326,7 @@ struct replica_report {
     if (class_version >= 1) archive& mode& backups;
     if (class_version >= 2) archive& digest& verified& standby& standby_lag_ms;
     if (class_version >= 3) archive& promise_age_ms& promise_anchor;
-    if (class_version >= 4) archive& received_snapshot_bytes;
+    if (class_version >= 4) archive& received_snapshot_bytes& long_committed;
   }
 };
 
@@ -377,6 +380,9 @@ struct node_condition {
   std::vector<routing::horizon_report> horizons{};  // of the pressed rules, summed over the partitions that it leads
   routing::history_setting history_options{};       // its own limits for the keys without a rule
   std::vector<node_id> unreached{};                 // the members to which it has no connection
+  std::vector<std::string> trouble_kinds{};         // what each of `troubles` is about: "disk"
+  // The options that all nodes should have alike, where they are not the defaults: "--logs own".
+  std::vector<std::string> common_options{};
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -387,7 +393,7 @@ struct node_condition {
     if (class_version >= 2) archive& program_version& http_address& start& is_ready& busy_percent& may_share_logs;
     if (class_version >= 3) archive& led;
     if (class_version >= 4) archive& history& helpful_bytes& is_nearly_full;
-    if (class_version >= 5) archive& horizons& history_options& unreached;
+    if (class_version >= 5) archive& horizons& history_options& unreached& trouble_kinds& common_options;
   }
 };
 

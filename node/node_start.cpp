@@ -109,7 +109,7 @@ std::optional<start_failure> running_node::implementation::start() {
   wire();
   for (const auto& doubt : options.doubtful_units) {
     events->write(severity::warn, "doubtful unit", {{"reason", doubt}});
-    actors::post(cluster, actors::trouble_told{doubt, doubt});
+    actors::post(cluster, actors::trouble_told{"unit: " + doubt, doubt});
   }
   events->write(severity::info, "started",
                 {{"listen", options.listen.text()},

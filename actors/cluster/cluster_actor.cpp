@@ -126,7 +126,7 @@ void collect_status(self_pointer self, std::function<void(node_status&)> done) {
   round->outstanding = wiring.raft_peers.size() + wiring.partitions.size() + 1;
   round->done = [self, done = std::move(done)](node_status& status) {
     status.readiness = self->state.readiness->judge(status.replicas);
-    status.conditions.front().troubles = self->state.condition->own().troubles;
+    self->state.condition->put_troubles(status.conditions.front());
     done(status);
   };
   for (const auto& [partition, peer] : wiring.raft_peers)

@@ -326,6 +326,7 @@ class cluster_condition {
   explicit cluster_condition(cluster_pointer self) : self_(self) {}
 
   messages::node_condition own() const;
+  void put_troubles(messages::node_condition& condition) const;
   // Tells all other nodes: at each change, and every second.
   void tell();
   void take(const trouble_told& told);

@@ -76,7 +76,7 @@ messages::node_condition cluster_condition::own() const {
   const auto& state = self_->state;
   const auto& settings = state.settings;
   messages::node_condition condition{settings.self, {}};
-  for (const auto& [about, text] : troubles_) condition.troubles.push_back(text);
+  put_troubles(condition);
   state.disk->put(condition);
   state.pace->put(condition);
   condition.address = settings.address;
@@ -86,8 +86,18 @@ messages::node_condition cluster_condition::own() const {
   for (const auto& member : state.members->map().members)
     if (member.id != settings.self && !state.peers.connected().contains(member.id)) condition.unreached.push_back(member.id);
   condition.may_share_logs = settings.may_share_logs;
+  condition.common_options = settings.common_options;
   condition.http_address = settings.http->url(settings.self);
   return condition;
+}
+
+void cluster_condition::put_troubles(messages::node_condition& condition) const {
+  condition.troubles.clear();
+  condition.trouble_kinds.clear();
+  for (const auto& [about, text] : troubles_) {
+    condition.troubles.push_back(text);
+    condition.trouble_kinds.push_back(about.substr(0, about.find(':')));
+  }
 }
 
 void cluster_condition::tell() { self_->state.members->send_to_all(own()); }

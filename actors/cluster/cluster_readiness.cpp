@@ -4,6 +4,7 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
+#include "actors/first_map.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 #include "actors/post.hpp"
 #include "core/routing/addressing.hpp"
@@ -84,15 +85,20 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
       !routing::is_same_endpoint(map.members.front().address, said))
     verdict = {false, "the cluster's map does not say yet that this node is at " + said};
   // The stores get the map's level only once the map is on disk.
-  const bool lacks_first_map = map.is_formed_as_planned && state.settings.level->formed_at_ms() == 0;
-  const auto level = lacks_first_map ? format_level_first : std::min(map.level, state.settings.level->get());
+  const auto level = std::min(map.level, served_level(map, *state.settings.level));
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
   if (verdict.is_ready && waits_for_level_.holds(state.settings.is_forming, level, has_heard_all_, now_of(*self_)))
     verdict = {false, level == format_level_first ? "the new cluster does not have its format level yet"
                                                   : "this node has not heard from all founders of the new cluster yet"};
-  if (!takes_part(state) && missing_.leaderless.empty() && missing_.relayed.empty())
-    verdict = {false, "this node has no data yet, and votes once the other members know it; waits for " +
-                          routing::describe_missing(map, state.settings.acquaintances->awaited(), peers.unreached())};
+  // While partitions have no leader, the nodes that it waits for are named already.
+  if (!takes_part(state)) {
+    const std::string why = "this node has no data yet, and votes once the other members know it";
+    if (missing_.leaderless.empty() && missing_.relayed.empty())
+      verdict = {false, why + "; waits for " +
+                            routing::describe_missing(map, state.settings.acquaintances->awaited(), peers.unreached())};
+    else if (map.version > 1 && !verdict.is_ready)
+      verdict.reason = why + "; " + verdict.reason;
+  }
   was_ready_ = verdict.is_ready && verdict.detour.empty();
   if (was_ready_ &&
       std::all_of(own.begin(), own.end(), [](const auto& replica) { return !replica.is_voter || replica.has_caught_up; }))

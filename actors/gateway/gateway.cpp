@@ -53,6 +53,10 @@ void take_leaders(gateway_pointer self, const leaders_changed& news) {
 // Clients hear of members that come and go, of a move, of the level, and of the replicas' places once these have settled. A node that was a member and
 // is none any more is told so when it dials again.
 void take_map(gateway_pointer self, const map_changed& news) {
+  const auto former_name = [](const routing::partition_map& map, node_id node) {
+    const auto found = std::ranges::find(map.former, node, &routing::former_member::id);
+    return found != map.former.end() ? found->name : "node " + std::to_string(node.value);
+  };
   auto& state = self->state;
   auto& connections = *state.connections;
   const bool is_for_clients = state.settings.map.members != news.map.members || state.settings.map.move != news.map.move ||
@@ -60,7 +64,7 @@ void take_map(gateway_pointer self, const map_changed& news) {
                               (state.settings.map.placements != news.map.placements && std::ranges::all_of(news.map.placements, &routing::placement::is_settled));
   state.settings.map = news.map;
   state.settings.acquaintances->on_map(news.map);
-  std::vector<std::uint64_t> former;
+  std::vector<std::pair<std::uint64_t, std::string>> former;  // with the node's name
   std::vector<std::uint64_t> outdated;
   std::vector<std::uint64_t> posing;
   for (const auto& [number, connection] : connections.all()) {
@@ -69,16 +73,18 @@ void take_map(gateway_pointer self, const map_changed& news) {
     const bool is_nodes = connection->is_node() || connection->peer == messages::frame_sender::judged_node;
     const auto node = connection->hello.node;
     const auto* owner = is_nodes ? connection->owner() : nullptr;
-    if ((is_nodes && routing::is_former(news.map, node)) || (owner != nullptr && messages::is_removed(*owner, news.map)))
-      former.push_back(connection->number);
+    if (owner != nullptr && messages::is_removed(*owner, news.map))
+      former.emplace_back(connection->number, owner->name);
+    else if (is_nodes && routing::is_former(news.map, node))
+      former.emplace_back(connection->number, former_name(news.map, node));
     // It was not known yet when it came in.
     if (owner != nullptr && !messages::may_be(*owner, node, news.map)) posing.push_back(connection->number);
     // It dials again, and is told why it can't come in.
     if (connection->is_node() && connection->stream.level() < news.map.noted_level) outdated.push_back(connection->number);
   }
   const auto now = now_of(*self);
-  for (const auto number : former)
-    if (auto* connection = connections.find(number)) connections.close(*connection, "no member any more", "", now);
+  for (const auto& [number, name] : former)
+    if (auto* connection = connections.find(number)) connections.close(*connection, "no member any more", "is " + name + ", which was removed", now);
   for (const auto number : posing)
     if (auto* connection = connections.find(number)) connections.close(*connection, "has another node's certificate", "", now);
   for (const auto number : outdated)

@@ -291,7 +291,8 @@ void gateway_connections::drop(gateway_connection& connection, std::string_view 
 
 void gateway_connections::close(gateway_connection& connection, std::string_view reason, const std::string& detail,
                                 instant now) {
-  log_.write(severity::warn, "connection closed", reason, connection.remote_address + ' ' + detail, now);
+  log_.write(severity::warn, "connection closed", reason, connection.remote_address + (detail.empty() ? "" : " ") + detail,
+             now);
   drop(connection, reason);
 }
 

@@ -46,6 +46,11 @@ std::string_view qualifier_of(kv::durability space) {
   return space == kv::durability::ephemeral ? "ephemeral" : "";
 }
 
+const char* interface_of(const gateway_connection& connection) {
+  if (connection.is_relay) return "http";
+  return connection.hello.zone == messages::backup_mark ? "backup" : "native";
+}
+
 std::uint64_t microseconds_of(duration time) { return static_cast<std::uint64_t>(std::max(time, duration{}).count()); }
 
 std::vector<kv::request_phase> phases_of(const gateway_state& state, const gateway_request& request, instant evaluated_at,
@@ -118,18 +123,18 @@ void note_answered(gateway_state& state, gateway_connection* connection, const g
   if (request.is_waiting || !load.meter.is_slow(took, now)) return;
   // On an open cluster all requests of an http port share one connection, whose address is the node's.
   const bool is_address_known = !connection->is_relay || !connection->acts_from.empty();
-  load.meter.note_slow(
-      {std::string(kv::operation_rows[request.operation].name), std::string(request.subject.name()), connection->user,
-       is_address_known ? connection->address : std::string(), connection->is_relay ? "http" : "native", microseconds_of(took),
-       phases_of(state, request, evaluated_at, now)},
-      now);
+  load.meter.note_slow({std::string(kv::operation_rows[request.operation].name), std::string(request.subject.name()),
+                        connection->user, is_address_known ? connection->address : std::string(), interface_of(*connection),
+                        microseconds_of(took), phases_of(state, request, evaluated_at, now)},
+                       now);
 }
 
 void count_load(gateway_state& state, const gateway_connection& connection, instant now) {
   if (connection.load.requests == 0) return;
   auto& meter = state.load->meter;
   if (!connection.user.empty()) meter.count(access::load_kind::user, connection.user, "", connection.load, now);
-  if (!connection.is_relay) meter.count(access::load_kind::address, connection.address, "native", connection.load, now);
+  if (connection.is_relay) return;
+  meter.count(access::load_kind::address, connection.address, interface_of(connection), connection.load, now);
 }
 
 void tick_load(gateway_pointer self) {

@@ -37,6 +37,7 @@ messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_r
     reply.replicas.push_back({replica.partition, replica.role, replica.term, replica.commit_index, replica.applied_index,
                               asked.described == replica.partition ? replica.description : std::string()});
     reply.replicas.back().received_snapshot_bytes = replica.received_snapshot_bytes;
+    reply.replicas.back().long_committed = replica.long_committed;
     const auto own = std::find_if(status.partitions.begin(), status.partitions.end(),
                                   [&](const partition_status& p) { return p.partition == replica.partition; });
     if (own == status.partitions.end()) continue;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/first_map.hpp"
 #include "actors/gateway/counted_operations.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/api/request_route.hpp"
@@ -226,17 +227,16 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (const auto moment = kv::moment_read(request.op); moment != timestamp{} && state.settings.clock->is_in_future(moment))
     return answer(self, token, moment_in_future());
   // Every member understands the cluster's level, so no part of the request gets lost.
-  if (const auto level = state.settings.level->get(); level < format_level_max && kv::level_of(request.op) > level) {
+  const auto level = served_level(state.settings.map, *state.settings.level);
+  if (level < format_level_max && kv::level_of(request.op) > level) {
     // A new cluster gets its level from the first leader of partition 0.
     if (state.routes.leaders().front().leader == no_node)
       return answer(self, token,
                     error{errc::unavailable, "partition 0 has no leader now; see that a majority of the nodes runs"});
+    if (lacks_first_map(state.settings.map, *state.settings.level))
+      return answer(self, token, error{errc::unavailable, "the cluster is still being formed; retry"});
     return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
   }
-  // Only the first map says since when the cluster exists, which tells its positions from those of a former cluster.
-  if (std::holds_alternative<kv::changes_request>(request.op) && state.settings.map.is_formed_as_planned &&
-      state.settings.level->formed_at_ms() == 0)
-    return answer(self, token, error{errc::unavailable, "the new cluster has not stored its partition map yet; retry"});
   const auto way_found = state.routes.find(request.op, way, state.settings.self, state.settings.map);
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;

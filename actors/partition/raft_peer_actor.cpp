@@ -33,6 +33,7 @@ void step(self_pointer self, raft::raft_input input) {
   const auto now = now_of(*self);
   state.exit.note_input(input, now);
   state.core->step(std::move(input), now);
+  state.commits.note(state.core->commit_index(), now);
   look_at_exit(self);
   if (state.is_resting && !state.exit.rests(*state.core, now)) tell_rest(self, false);
 }
@@ -98,12 +99,13 @@ void tick_at_election_deadline(self_pointer self) {
   post_to_self<raft_peer_message>(self, node_tick{}, std::max(deadline - now_of(*self), duration{}));
 }
 
-replica_status status_of(const raft_peer_state& state) {
+replica_status status_of(const raft_peer_state& state, instant now) {
   const auto& core = *state.core;
   const auto role = state.is_out_of_service ? raft::role_kind::follower : core.role();
   return {state.settings.partition, role,                 core.term(),     state.is_out_of_service ? no_node : core.leader(),
           core.commit_index(),      core.applied_index(), core.describe(), core.last_index(), core.match_indexes(),
-          core.members().is_voter(state.settings.self), !state.is_out_of_service && core.has_caught_up(), core.received_snapshot_bytes()};
+          core.members().is_voter(state.settings.self), !state.is_out_of_service && core.has_caught_up(), core.received_snapshot_bytes(),
+          state.commits.long_committed(now)};
 }
 
 }  // namespace
@@ -169,7 +171,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         if (is_election_near(self)) tick_at_election_deadline(self);
         settle(self);
       }),
-      [=](const get_status&) { return status_of(self->state); }};
+      [=](const get_status&) { return status_of(self->state, now_of(*self)); }};
 }
 
 }  // namespace kahuna::actors

@@ -14,6 +14,7 @@
 #include "core/raft/raft_core.hpp"
 #include "core/replica/voter_changes.hpp"
 #include "core/replica/logs/log_exit.hpp"
+#include "core/routing/membership/commit_history.hpp"
 
 namespace kahuna::actors {
 
@@ -48,6 +49,7 @@ struct raft_peer_state {
   std::map<node_id, link_handle> links;
   std::unique_ptr<replica::voter_changes> orders;
   replica::log_exit exit;
+  routing::commit_history commits;
   instant extra_tick_at{};  // the last election deadline for which a tick was ordered
   bool is_resting = false;  // as the cluster actor was told
   bool is_drain_sent = false;

@@ -111,6 +111,10 @@ class client_core {
   bool relays_changes(node_slot slot) const;
   // The members that this client is not connected to, if the others can relay orders to them.
   std::vector<node_id> members_to_relay_to() const;
+  // The endpoints at which a node of another cluster has answered.
+  std::vector<std::string> foreign_endpoints() const;
+  // Whether an endpoint was dialed a moment ago, and has neither answered nor failed yet.
+  bool awaits_endpoint(instant now) const;
   // Why no node lets this user in; nullptr where one does, or might. Nothing waits for that to change.
   const error* refusal_of_all() const;
   // Why one of them does not; nullptr: none says so.

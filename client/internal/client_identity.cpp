@@ -41,6 +41,21 @@ bool client_core::is_cluster_gone() const {
   return 2 * elsewhere.size() > endpoints.size();
 }
 
+std::vector<std::string> client_core::foreign_endpoints() const {
+  std::vector<std::string> found;
+  for (const auto& slot : slots_)
+    if (slot.is_endpoint && slot.is_stranger && !slot.is_scout && !slot.is_left) found.push_back(slot.address);
+  return found;
+}
+
+bool client_core::awaits_endpoint(instant now) const {
+  constexpr std::chrono::milliseconds patience{300};
+  return std::ranges::any_of(slots_, [&](const slot_state& slot) {
+    const bool is_decided = slot.is_open || slot.is_stranger || slot.is_unreached || slot.refusal;
+    return slot.is_endpoint && !slot.is_scout && !slot.is_left && !is_decided && now - slot.undecided_since < patience;
+  });
+}
+
 std::optional<error> client_core::node_answered(node_slot number, const messages::welcome& said, instant now) {
   slots_.at(number).is_stranger = map_ && is_stranger(said);
   if (!slots_[number].is_stranger) return objection_to(number, said);

@@ -77,7 +77,7 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
     begun->lanes.emplace_back().actor =
         spawn_client(system, {options.endpoints, options.timeout, std::move(listener), options.certs, options.user,
                               std::string(secret.view()), options.act_for, options.relay_budget != nullptr, options.is_pinned,
-                              options.zone, options.dials_members});
+                              options.zone, options.dials_members, options.is_backup});
     begun->lanes.back().actor->attach_functor([queue = begun->lanes.back().queue](const caf::error&) { abandon(*queue); });
   }
   begun->options = std::move(options);

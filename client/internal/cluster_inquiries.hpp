@@ -76,7 +76,9 @@ class cluster_inquiries {
     std::vector<outcome> settled;
     std::erase_if(all_, [&](entry& one) {
       const auto has_answered = [&](const routing::member& member) { return one.progress.has_answered(member.id); };
-      const bool is_complete = core.map() && std::ranges::all_of(core.map()->members, has_answered);
+      // An endpoint that is no member may turn out to lead to another cluster.
+      const bool is_complete =
+          core.map() && std::ranges::all_of(core.map()->members, has_answered) && !core.awaits_endpoint(now);
       if (!is_complete && !one.progress.is_settled(slots, now)) return false;
       settled.push_back({std::move(one.done), overview_of(one.progress, core)});
       return true;
@@ -98,7 +100,11 @@ class cluster_inquiries {
 
   static result<cluster_overview> overview_of(const cluster_inquiry& progress, const client_core& core) {
     const auto replies = progress.replies();
-    if (core.map() && !replies.empty()) return merge_views(*core.map(), replies);
+    if (core.map() && !replies.empty()) {
+      auto overview = merge_views(*core.map(), replies);
+      overview.foreign_endpoints = core.foreign_endpoints();
+      return overview;
+    }
     const auto* refusal = core.refusal_of_any();
     return refusal != nullptr ? *refusal : error{errc::unavailable, "no node answered in time"};
   }

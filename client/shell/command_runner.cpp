@@ -101,20 +101,20 @@ change_answer changed(const operator_command& command, const client::cluster_ove
     return answer;
   }
   const auto& coming = command.what == inspection::replace ? command.by : command.node;
-  std::string alive, zone;
-  bool is_alive_leaving = false;
+  std::string zone;
+  const client::member_overview* alive = nullptr;
   for (const auto& member : overview.members) {
     // A member that is being replaced is the last choice, because it will leave.
-    if (member.is_alive && (alive.empty() || is_alive_leaving)) {
-      alive = member.address;
-      is_alive_leaving = member.name == command.node;
-    }
+    if (member.is_alive && (alive == nullptr || alive->name == command.node)) alive = &member;
     if (command.what == inspection::replace && member.name == command.node && !member.zone.empty()) zone = member.zone;
     if (command.what != inspection::remove && member.name == coming && member.state == routing::member_state::joining)
       answer.what = change_answer::state::waits_for_node;
   }
-  if (answer.what == change_answer::state::waits_for_node)
-    answer.start_command = start_command(coming, command.address, alive, certs, zone);
+  if (answer.what == change_answer::state::waits_for_node) {
+    answer.start_command = start_command(coming, command.address, alive != nullptr ? alive->address : "", certs, zone);
+    if (alive != nullptr && alive->common_options)
+      for (const auto& option : *alive->common_options) answer.start_command += ' ' + escape_text(option);
+  }
   if (command.what == inspection::add) answer.note = note_on_addition(overview);
   if (command.what == inspection::remove) answer.note = note_on_few_replicas(overview);
   return answer;

@@ -1,12 +1,14 @@
-// Snapshots: how a replica whose entries are gone from everybody's log gets the state that they led to [Ongaro14 §5.2, §5.3],
-// and how entries that nobody needs any more leave the log [Ongaro14 §5.1].
+// Sends and receives snapshots [Ongaro14 §5.2, §5.3], and removes the entries that nobody needs from the log [Ongaro14 §5.1].
 //
-// The state is opaque pieces to Raft. The leader's driver reads them from one consistent view, the follower's driver stores them
-// beside the state that is there, and puts them in its place when the last has come: the old state or the new one, whenever it dies.
-//   leader:   open → (read → install_snapshot_request)…  a window of pieces is read or on its way, no more
-//   follower: piece stored → acknowledged; the last: installed, then the log's start is moved, then acknowledged as an append is
-// Pieces are stored in their order; a few that come early wait for those before them. One that is missing is sent again, and those after it
-// too, as soon as the follower says so. If pieces are overdue, the leader asks, and sends none again that is only late. A follower that restarts, or changes leaders, receives the snapshot again from its first piece.
+// A follower needs a snapshot if the entries that it lacks are gone from the leader's log. To Raft, a snapshot is a sequence of
+// opaque pieces. The leader's driver reads them from one consistent view, and only a window of them is in transit at a time.
+//
+// The follower's driver stores the pieces in their order, beside the present state, and each stored piece is acknowledged. A few
+// pieces that come early wait for their turn. After the last piece, the driver replaces the state in one step, so a crash leaves
+// the old state or the new one. The follower then moves the start of its log, and acknowledges as it does after an append.
+//
+// If the follower reports a missing piece, the leader sends that piece and the later ones again. If pieces are merely overdue, the
+// leader asks the follower first. The transfer begins anew when the follower restarts or gets another leader.
 #include <algorithm>
 #include <utility>
 

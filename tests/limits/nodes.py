@@ -34,10 +34,12 @@ def program(name: str) -> str:
     return os.path.abspath(os.path.join(os.environ.get("KAHUNA_BIN", SOURCE / "build/dev/bin"), name))
 
 
-def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SECONDS):
-    """Returns the first true result of `look`."""
-    deadline = time.monotonic() + seconds
+def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SECONDS, progress: Callable[[], object] = lambda: None):
+    """Returns the first true result of `look`. The time limit begins anew whenever the result of `progress` changes."""
+    deadline, reached = time.monotonic() + seconds, progress()
     while not (found := look()):
+        if (now_reached := progress()) != reached:
+            deadline, reached = time.monotonic() + seconds, now_reached
         if time.monotonic() > deadline:
             raise AssertionError(f"waited {seconds} s for {what}")
         time.sleep(0.1)
@@ -138,6 +140,10 @@ class Node:
             return False
         return True
 
+    def wait_until_ready(self) -> None:
+        """Waits for as long as snapshots arrive, because the time for much data depends on the machine's load."""
+        wait_for(f"{self.name} to be ready", self.is_ready, progress=lambda: self.log.read_bytes().count(b"snapshot installed"))
+
     def pause(self) -> None:
         """Returns once all threads have stopped. On a busy machine they may run on for a while."""
         self.process.send_signal(signal.SIGSTOP)
@@ -190,7 +196,7 @@ class Cluster:
                            *(["--certs", f"certs/{name}"] if is_secured else []), *options]
                 self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files, environment, redis_port))
             for node in self.nodes:
-                wait_for(f"{node.name} to be ready", node.is_ready)
+                node.wait_until_ready()
         except BaseException:
             self.end()
             raise

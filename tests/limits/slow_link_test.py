@@ -85,9 +85,13 @@ class SlowLinkTest(unittest.TestCase):
                     member["bytes_received"] for member in cluster.ask("status").get("catching_up", [])))
                 self.assertLessEqual(received, link.carried)
             else:
+                time.sleep(4)  # Until then, the missed writes are too young to count.
                 far.start()
+                status = wait_for("an answer of the node", lambda: (seen := cluster.ask("status"))["nodes_alive"] == 3 and seen)
+                if link.carried < missed_bytes / 2:
+                    self.assertEqual((status["health"], status["nodes_that_may_fail"]), ("degraded", 0))
             wait_for("the missed bytes", lambda: link.carried >= missed_bytes, 60 + 2 * missed_bytes / rate)
-            wait_for("a ready node", far.is_ready)
+            far.wait_until_ready()
             print(f"{link.carried / missed_bytes:.3f} times the missed bytes")
             self.assertLessEqual(link.carried, 1.2 * missed_bytes)
 

@@ -67,7 +67,7 @@ def five_nodes_survive_a_zone() -> None:
     nodes[1].kill()
     nodes[1] = start(commands.text.splitlines()[1]).says(" ready on ")
     zones_become("; b must not fail")
-    nodes[0] = start(ask_json("cluster replace n1 n6=10.0.1.3:4870")["start"] + " --election-timeout 1s").says(" ready on ")
+    nodes[0] = start(ask_json("cluster replace n1 n6=10.0.1.3:4870")["start"]).says(" ready on ")
     zones_become("a (n2, n6), b (n3, n4), c (n5); any one zone may fail")
     for node in nodes:
         node.kill()

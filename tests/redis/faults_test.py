@@ -122,7 +122,7 @@ class Stranded(WithLinks):
                 self.assertRaises(ConnectionError, new.ask, "PING")
             self.assertGreater(node.metric("kahuna_raft_term"), 0)
             self.assertEqual(elsewhere.ask("GET", "k"), b"v")
-        wait_for("the node", node.is_ready)
+        node.wait_until_ready()
         self.assertEqual(self.client_at(node).ask("GET", "k").reply, b"v")
 
 
@@ -141,7 +141,7 @@ class OneCutLink(WithLinks):
         return False
 
     def check_ports(self, node: Node) -> None:
-        wait_for(f"{node.name} to be ready", node.is_ready)
+        node.wait_until_ready()
         wait_for(f"the Redis port of {node.name}", lambda: self.is_served_by_redis(node))
         for kind in (Http, EtcdGrpc, OriginalGrpc):
             caller = kind(self.cluster)

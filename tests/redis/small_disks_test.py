@@ -13,7 +13,6 @@ import threading
 import time
 import unittest
 from collections import Counter
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from servers import Cluster, Node, leader_of, wait_for
@@ -26,13 +25,6 @@ DISK_BYTES, SESSION_BYTES, LIFETIME_SECONDS = 600 * MIB, 4 * KIB, 10
 WRITERS, PIPELINE = 4, 32
 PIPELINES = round(2048 * MIB * SCALE / SESSION_BYTES / PIPELINE / WRITERS)
 UNSHARE = ["unshare", "--map-root-user", "--mount"]
-
-
-def wait_while_advancing(what: str, is_done: Callable[[], object], progress: Callable[[], object]) -> None:
-    """Fails only if `progress` stands still, because the time for so much data depends on the machine's load."""
-    while not is_done():
-        before = progress()
-        wait_for(what, lambda: is_done() or progress() != before)
 
 
 class Sessions(unittest.TestCase):
@@ -89,7 +81,7 @@ class Sessions(unittest.TestCase):
     def bring_back(self, node: Node, *options: str) -> None:
         self.say(f"{node.name} starts")
         node.start(*options)
-        wait_while_advancing(f"{node.name} to catch up", node.is_ready, lambda: node.log.read_text().count("snapshot installed"))
+        node.wait_until_ready()
         self.say(f"{node.name} is ready")
 
     def disturb(self) -> None:
@@ -113,7 +105,7 @@ class Sessions(unittest.TestCase):
             values, disks = threads.submit(self.change_configuration), threads.submit(self.watch_disks)
             try:
                 self.disturb()
-                wait_while_advancing("the last session", lambda: all(w.done() for w in writers), lambda: self.last_written_at)
+                wait_for("the last session", lambda: all(w.done() for w in writers), progress=lambda: self.last_written_at)
             finally:
                 self.has_ended.set()
                 replies = sum((writer.result() for writer in writers), Counter[str]())

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "core/base/text/units.hpp"
@@ -75,14 +76,37 @@ std::vector<std::pair<routing::log_state, std::size_t>> logs_of(const client::cl
   return counts;
 }
 
-// "one for all partitions", or "2 shared, 13 joining"; "" where each partition has its own.
+// "one for all partitions", or "14 for 16 partitions; 13 partitions joining a shared log"; "" where each partition has its own.
 std::string describe_logs(const client::cluster_overview& overview) {
   const auto counts = logs_of(overview);
   if (counts.empty()) return {};
   if (counts.front() == std::pair(routing::log_state::shared, overview.partitions.size() - 1)) return "one for all partitions";
-  std::vector<std::string> parts;
-  for (const auto& [state, count] : counts) parts.push_back(decimal(count) + " " + std::string(routing::word_of(state)));
-  return joined(parts);
+  auto logs = overview.partitions.size();
+  std::string moves;
+  for (const auto& [state, count] : counts) {
+    if (state != routing::log_state::joining) logs -= count;
+    if (state != routing::log_state::shared)
+      moves += "; " + counted(count, "partition") + (state == routing::log_state::joining ? " joining" : " leaving") + " a shared log";
+  }
+  return decimal(logs) + " for " + counted(overview.partitions.size(), "partition") + moves;
+}
+
+// "n3 has --logs own, but n1, n2 do not", for each option that only some of the nodes have.
+std::vector<std::string> differing_options(const client::cluster_overview& overview) {
+  std::set<std::string> options;
+  for (const auto& member : overview.members)
+    if (member.common_options) options.insert(member.common_options->begin(), member.common_options->end());
+  std::vector<std::string> texts;
+  for (const auto& option : options) {
+    std::vector<std::string> with, without;
+    for (const auto& member : overview.members)
+      if (member.common_options && member.state != routing::member_state::leaving)
+        (std::ranges::count(*member.common_options, option) != 0 ? with : without).push_back(member.name);
+    if (with.empty() || without.empty()) continue;
+    texts.push_back(joined(with) + (with.size() == 1 ? " has " : " have ") + escape_text(option) + ", but " + joined(without) +
+                    (without.size() == 1 ? " does not" : " do not"));
+  }
+  return texts;
 }
 
 // The first that expires; nothing where nobody has one.
@@ -141,6 +165,8 @@ std::string replicas_of(const client::cluster_overview& overview) {
   }
   auto text = (fewest == most ? "" : decimal(fewest) + " to ") + decimal(most) + " of each partition";
   if (fewest != most || most != overview.replication_factor) text += " (replication factor " + decimal(overview.replication_factor) + ")";
+  if (const auto lost = static_cast<std::size_t>(std::ranges::count(overview.partitions, true, &client::partition_overview::lacks_quorum)); lost != 0)
+    return text + "; " + counted(lost, "partition") + (lost == 1 ? " has" : " have") + " no quorum";
   return text + "; " + may_fail(overview.failures_survived, !down_members(overview).empty());
 }
 
@@ -168,7 +194,7 @@ cell describe_zones(const client::cluster_overview& overview) {
   // A node without a zone may be in any of them, so nothing is promised then.
   if (warning.empty() && vital.empty()) return {escape_text(joined(parts)) + "; any one zone may fail"};
   if (!vital.empty()) warning = (vital.size() == parts.size() ? "; no zone may fail" : "; " + joined(vital) + " must not fail") + warning;
-  return {escape_text(joined(parts) + warning), tone::warning};
+  return {escape_text(joined(parts) + warning), tone::warning, zones_of(overview).contains("") ? "no zone" : ""};
 }
 
 std::vector<std::string> down_zones(const client::cluster_overview& overview) {
@@ -343,7 +369,7 @@ std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overv
   if (overview.partitions_to_move != 0) rows.push_back({{"progress", tone::faint}, {counted(overview.partitions_to_move, "partition") + " to move"}});
   for (const auto& member : overview.members)
     if (member.progress) rows.push_back({{"progress", tone::faint}, {shown_name(overview, member.name, member.number) + ": " + describe_progress(*member.progress)}});
-  if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
+  if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity, access->word}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
   if (!overview.identity.empty()) rows.push_back({{"identity", tone::faint}, {overview.identity}});
@@ -356,12 +382,16 @@ std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overv
     rows.push_back({{"mode", tone::faint},
                     {mode + (is_restoring(overview) ? "; if the restore was interrupted, run it again; \"cluster set mode open\" would serve incomplete data"
                                                     : "; \"cluster set mode open\" ends it"),
-                     tone::warning}});
+                     tone::warning, is_restoring(overview) ? "restore" : ""}});
   if (const auto saved = overview.backups.saved_until; saved != timestamp{})
     rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
   if (auto warning = warning_on_backups(overview); !warning.empty()) rows.push_back({{"backups", tone::faint}, {std::move(warning), tone::warning}});
   if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
-  for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
+  for (const auto& text : differing_options(overview))
+    rows.push_back({{"options", tone::faint}, {text + "; give all nodes the same value", tone::warning}});
+  for (const auto& address : overview.foreign_endpoints)
+    rows.push_back({{"addresses", tone::faint}, {escape_text(address) + " leads to another cluster; check the addresses that you gave, and that node's options", tone::warning}});
+  for (auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, std::move(trouble)});
   return rows;
 }
 
@@ -455,7 +485,9 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (!warning_on_backups(overview).empty()) object["backups_too_rare"] = true;
   if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
   put_progress(object, overview);
-  if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
+  if (const auto differing = differing_options(overview); !differing.empty()) object["differing_options"] = differing;
+  if (!overview.foreign_endpoints.empty()) object["foreign_addresses"] = overview.foreign_endpoints;
+  for (const auto& trouble : troubles_of(overview)) object["troubles"].push_back(trouble.text);
   object["health"] = opinion.word;
   object["verdict"] = opinion.text;
 }

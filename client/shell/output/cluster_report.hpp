@@ -23,6 +23,7 @@ std::size_t columns_of(std::string_view text);
 struct cell {
   std::string text;
   tone t = tone::plain;
+  std::string kind{};  // what a warning of `status` is about, unless the name of its line says that
 };
 std::vector<cell> heading(std::vector<std::string> titles);
 

@@ -69,13 +69,15 @@ std::vector<std::string> down_members(const client::cluster_overview& overview) 
   return names;
 }
 
-std::vector<std::string> troubles_of(const client::cluster_overview& overview) {
-  std::vector<std::string> texts;
+std::vector<cell> troubles_of(const client::cluster_overview& overview) {
+  std::vector<cell> troubles;
   for (const auto& member : overview.members)
-    for (const auto& trouble : member.troubles) texts.push_back(member.name + ": " + trouble);
+    for (std::size_t i = 0; i < member.troubles.size(); ++i)
+      troubles.push_back({member.name + ": " + member.troubles[i], tone::warning,
+                          i < member.trouble_kinds.size() ? member.trouble_kinds[i] : ""});
   if (const auto trouble = trouble_with_leader_zone(overview); !trouble.empty())
-    texts.push_back("leader-zone " + overview.leaders.zone + ": " + trouble);
-  return texts;
+    troubles.push_back({"leader-zone " + overview.leaders.zone + ": " + trouble, tone::warning, "leader zone"});
+  return troubles;
 }
 
 std::size_t partitions_without_leader(const client::cluster_overview& overview) {
@@ -106,7 +108,8 @@ verdict judge(const client::cluster_overview& overview) {
                                             : "a planned move changes the leader of " + counted(leaderless, "partition");
   if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; " + leaders_text};
   if (const auto troubles = troubles_of(overview); !troubles.empty())
-    return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
+    return {tone::warning, "degraded",
+            "degraded: " + troubles.front().text + (troubles.size() > 1 ? "; and more, see above" : "")};
   if (is_working_standby(overview))
     return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
   return {tone::good, "healthy", "healthy: every node answers and " + leaders_text};

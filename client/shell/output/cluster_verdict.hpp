@@ -15,8 +15,8 @@ std::size_t partitions_without_leader(const client::cluster_overview& overview);
 bool has_lost_leader(const client::cluster_overview& overview);
 // The names of the members that should answer, and do not.
 std::vector<std::string> down_members(const client::cluster_overview& overview);
-// Returns one text for each trouble: "n2: the disk is full: …".
-std::vector<std::string> troubles_of(const client::cluster_overview& overview);
+// Returns one warning for each trouble: "n2: the disk is full: …".
+std::vector<cell> troubles_of(const client::cluster_overview& overview);
 // "": the cluster does not move.
 std::string move_of(const client::cluster_overview& overview);
 bool is_restoring(const client::cluster_overview& overview);

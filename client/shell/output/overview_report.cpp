@@ -132,8 +132,9 @@ void put_status_lines(json::value& object, const client::cluster_overview& overv
   auto& lines = object["lines"] = json::value::array();
   for (const auto& row : status_rows(overview)) {
     const auto& said = row.back();
-    lines.push_back(
-        {{"name", row.front().text}, {"text", said.text}, {"warns", said.t == tone::warning || said.t == tone::bad}});
+    const bool warns = said.t == tone::warning || said.t == tone::bad;
+    lines.push_back({{"name", row.front().text}, {"text", said.text}, {"warns", warns}});
+    if (warns && !said.kind.empty()) lines.back()["kind"] = said.kind;
   }
 }
 

@@ -44,8 +44,14 @@ std::uint64_t entries_between(log_index own, log_index leading) {
   return leading.value - std::clamp(own.value, first, leading.value);
 }
 
+bool is_left_behind(const replica_reading& replica) {
+  if (!replica.committed || !replica.leader_committed) return false;
+  return entries_between(*replica.committed, *replica.leader_committed) >
+         entries_between(replica.long_committed, *replica.leader_committed);
+}
+
 bool is_up_to_date(const replica_reading& voter) {
-  if (voter.node == node_standing::failed || !voter.committed) return false;
+  if (voter.node == node_standing::failed || !voter.committed || is_left_behind(voter)) return false;
   if (!voter.leader_committed) return voter.node == node_standing::sound;
   // A few entries may be many megabytes, so a node that says that it is late gets no allowance.
   if (voter.node == node_standing::late) return voter.is_following && *voter.committed >= *voter.leader_committed;

@@ -40,12 +40,16 @@ struct replica_reading {
   std::optional<log_index> committed{};         // none: its node has not reported it
   std::optional<log_index> leader_committed{};  // none: no leader has answered
   bool is_following = false;                    // it is in the leader's term, and their nodes reach each other
+  log_index long_committed{};                   // by the leader's commit_history, which nodes below format level 9 lack
 
   bool is_empty() const { return committed.value_or(log_index{}) == log_index{}; }
 };
 
 // Nodes answer at different moments, so under load a replica seems to lack some entries that it has.
 inline constexpr std::uint64_t usual_lag_entries_max = 1000;
+
+// Whether a replica lacks an entry that has been committed for seconds.
+bool is_left_behind(const replica_reading& replica);
 
 // Whether a voter could complete a quorum now.
 bool is_up_to_date(const replica_reading& voter);

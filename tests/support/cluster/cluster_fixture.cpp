@@ -150,7 +150,17 @@ void cluster::start_all() {
 void cluster::start_all_and_wait() {
   start_all();
   const auto is_decided = [&] { return !are_all_running() || wait_ready(milliseconds(0)); };
-  KAHUNA_CHECK(eventually(std::chrono::seconds(60), is_decided, milliseconds(20)), "the cluster is not ready after 60 s", last_words());
+  // The time for much data depends on the machine's load, so the limit begins anew as long as snapshots arrive.
+  const auto last_installed = [&] {
+    std::vector<std::size_t> places;
+    for (int node = 1; node <= size(); ++node) places.push_back(log(node).rfind("snapshot installed"));
+    return places;
+  };
+  for (auto before = last_installed(); !eventually(std::chrono::seconds(60), is_decided, milliseconds(20));) {
+    auto now = last_installed();
+    KAHUNA_CHECK(now != before, "the cluster is not ready, and has made no progress for 60 s", last_words());
+    before = std::move(now);
+  }
   KAHUNA_CHECK(are_all_running(), "a node has exited", last_words());
 }
 

@@ -94,7 +94,7 @@ class cluster {
   // Starts a node that is not running, on the data that it has.
   void start(int node);
   void start_all();
-  // Starts all that is down, waits until every node is ready, and fails the test where that takes longer than 60 s or a node exits.
+  // Starts all nodes that are down, and waits until every node is ready. Fails the test if a node exits, or after 60 s without progress.
   void start_all_and_wait();
 
   bool is_running(int node);

@@ -618,6 +618,15 @@ CAF_TEST(a backup of another cluster or prefix does not destroy a file) {
   CAF_CHECK(has(empty.cli({"backup", "show", aside}), "2 keys"));
 }
 
+CAF_TEST(top names a backup) {
+  const temporary_directory folder;
+  served here(one_node);
+  here.cli({"set", "a/1", "1"});
+  CAF_CHECK(!has(here.cli({"top", "once"}), "(backup)"));
+  here.cli({"backup", folder.path().string()});
+  CAF_CHECK(has(here.cli({"top", "once"}), "127.0.0.1 (backup)"));
+}
+
 CAF_TEST(slips in the commands for backups and history draw remarks) {
   const temporary_directory folder;
   const auto archive = folder.path().string();

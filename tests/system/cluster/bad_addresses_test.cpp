@@ -124,11 +124,40 @@ CAF_TEST(a foreign node at the address of a new member does not stop any node) {
   check_all_serve(others);
 }
 
-CAF_TEST(founders may have different timeouts) {
+CAF_TEST(status names an address that leads to another cluster) {
+  cluster one({.nodes = 1}), other({.nodes = 1});
+  one.start_all_and_wait();
+  other.start_all_and_wait();
+  const auto addresses = one.endpoint(1) + ',' + other.endpoint(1);
+  const auto is_named = [&] {
+    return run({cli_program(), "--connect", addresses, "status"}).output.find(" leads to another cluster") != std::string::npos;
+  };
+  CAF_CHECK(eventually(milliseconds(10'000), is_named));
+  CAF_CHECK_EQUAL(one.run_cli(1, {"status"}).output.find("another cluster"), std::string::npos);
+}
+
+CAF_TEST(founders may have different options and status names them) {
   cluster nodes;
-  nodes.set_arguments(3, {"--election-timeout", "500"});
+  nodes.set_arguments(3, {"--election-timeout", "500", "--max-value-size", "2MiB"});
   nodes.start_all_and_wait();
   check_all_serve(nodes);
+  CAF_CHECK_EQUAL(
+      order(nodes, 1, "status")["differing_options"].dump(),
+      R"(["n3 has --election-timeout 500ms, but n1, n2 do not","n3 has --max-value-size 2MiB, but n1, n2 do not"])");
+}
+
+CAF_TEST(a late founder that cannot vote says so) {
+  cluster nodes;
+  for (const int node : {1, 2}) nodes.start(node);
+  CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
+  nodes.kill(1);
+  nodes.start(3);
+  const auto says = [&](const std::string& text) {
+    return nodes.run_cli(2, {"status"}).output.find(text) != std::string::npos;
+  };
+  CAF_CHECK(
+      eventually(milliseconds(30'000), [&] { return says("n3: not ready: this node has no data yet"); }, milliseconds(200)));
+  CAF_CHECK(says("16 partitions have no quorum"));
 }
 
 CAF_TEST(a founder with another timeout ends while a cluster with own logs is being formed) {

@@ -55,14 +55,7 @@ CAF_TEST(the log stays bounded while a member is away and the member gets a snap
   for (int node = 1; node <= 2; ++node)
     CAF_CHECK(eventually(time_limit(milliseconds(10'000)), [&] { return bytes_of(nodes.data_directory(node) / "log", true) < (300u << 20); },
                          milliseconds(100)));
-  nodes.start(away);
-  // The time for so much data depends on the machine's load, so the limit holds for each partition.
-  const auto last_installed = [&] { return nodes.log(away).rfind("snapshot installed"); };
-  while (!nodes.wait_ready(milliseconds(0))) {
-    const auto before = last_installed();
-    const auto has_advanced = [&] { return last_installed() != before || nodes.wait_ready(milliseconds(0)); };
-    CAF_REQUIRE(eventually(milliseconds(60'000), has_advanced, milliseconds(100)));
-  }
+  nodes.start_all_and_wait();
   CAF_CHECK_EQUAL(nodes.wait_until_caught_up(away, milliseconds(90'000)).value_or(""), "");
   CAF_CHECK(nodes.log(away).find("snapshot installed") != std::string::npos);
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "client/cluster_overview.hpp"
+#include "core/routing/membership/commit_history.hpp"
 
 using namespace kahuna;
 using namespace kahuna::client;
@@ -116,6 +117,59 @@ CAF_TEST(a voter that is far behind does not count although its node is ready) {
   CAF_CHECK_EQUAL(c.may_fail(), 0u);
   c.replies[n3].replicas.pop_back();
   CAF_CHECK_EQUAL(c.may_fail(), 0u);
+}
+
+CAF_TEST(a voter that lacks one old entry does not count and is named) {
+  growing c;
+  c.replies[n1].replicas[2].long_committed = log_index{committed - 2};
+  c.hold(n3, 2, committed - 2);
+  CAF_CHECK_EQUAL(c.may_fail(), 1u);
+  CAF_CHECK(c.look().members[2].troubles.empty());
+  c.hold(n3, 2, committed - 3);
+  CAF_CHECK_EQUAL(c.may_fail(), 0u);
+  CAF_CHECK(c.has_come(n3, {3, 4, 0, 3}));
+  CAF_CHECK(c.look().members[2].trouble_kinds == std::vector<std::string>{"lag"});
+  // The node's own report takes the place of that trouble.
+  c.complain(n3, {late});
+  CAF_CHECK_EQUAL(c.look().members[2].troubles.size(), 1u);
+  // A replica that is being copied lacks old entries by plan.
+  c.map.placements[2].target = {n1, n2, n3, n4};
+  c.hold(n4, 2, 5);
+  CAF_CHECK(c.look().members[3].troubles.empty());
+}
+
+CAF_TEST(an entry is long committed after three seconds) {
+  using namespace std::chrono_literals;
+  routing::commit_history commits;
+  const instant start{1h};
+  for (std::uint64_t tenth = 0; tenth <= 100; ++tenth) {
+    commits.note(log_index{tenth + 1}, start + tenth * 100ms);
+    const auto old = commits.long_committed(start + tenth * 100ms).value;
+    CAF_CHECK(tenth < 30 ? old == 0 : old + 30 <= tenth + 1 && old + 36 >= tenth + 1);
+  }
+  CAF_CHECK_EQUAL(commits.long_committed(start + 14s).value, 101u);
+}
+
+CAF_TEST(a partition lacks its quorum only if too few voters could elect a leader) {
+  growing c;
+  c.lose_leader(1);
+  c.replies.erase(n3);
+  CAF_CHECK(!c.look().partitions[1].lacks_quorum);
+  c.replies.erase(n2);
+  CAF_CHECK(c.look().partitions[1].lacks_quorum);
+}
+
+CAF_TEST(each trouble has a kind and older nodes report none) {
+  growing c;
+  c.map.drained = {{n2, 1}, {n3, 1}};
+  c.complain(n2, {"the disk is full"});
+  c.complain(n3, {"the disk is full"});
+  c.replies[n2].conditions[0].trouble_kinds = {"disk"};
+  c.replies[n3].conditions[0].level = 8;
+  const auto members = c.look().members;
+  CAF_CHECK((members[1].trouble_kinds == std::vector<std::string>{"disk", "drain"}));
+  CAF_CHECK((members[2].trouble_kinds == std::vector<std::string>{"", "drain"}));
+  CAF_CHECK(members[1].common_options && !members[2].common_options);
 }
 
 CAF_TEST(a late node counts only with the replicas that follow and lack nothing) {

@@ -347,3 +347,14 @@ CAF_TEST(a node is open or secured and says which) {
   for (const std::string wrong : {"admin", "Guest", "a b"}) check_refused({"--certs", "/c", "--anonymous-user", wrong}, {"--anonymous-user"});
   CAF_CHECK(!load({"--insecure", "--certs", "/c"}));
 }
+
+CAF_TEST(the options that all nodes share are written as they can be given) {
+  CAF_CHECK(common_options(options_of({"--election-timeout", "300"})).empty());
+  const auto given =
+      options_of({"--election-timeout", "2000", "--heartbeat-interval", "150", "--logs", "own", "--max-value-size", "2097152"});
+  const arguments written{"--election-timeout 2s", "--heartbeat-interval 150ms", "--logs own", "--max-value-size 2MiB"};
+  CAF_CHECK(common_options(given) == written);
+  CAF_CHECK(common_options(options_of({"--max-value-size", "1000"})) == arguments{"--max-value-size 1000"});
+  // Scripts append them to the command that `cluster add` prints.
+  CAF_CHECK_EQUAL(options_of({"--election-timeout", "2s", "--election-timeout", "3s"}).election_timeout_ms, 3000u);
+}

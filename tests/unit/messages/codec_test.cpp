@@ -530,7 +530,8 @@ CAF_TEST(queued reservations and the age of promises are written from format lev
   report.promise_anchor = partition_id{7};
   CAF_CHECK_EQUAL(hex(encode(report, 8)), "03" + hex(encode(report, 7)).substr(2) + "ac0207");
   report.received_snapshot_bytes = 5;
-  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "05");
+  report.long_committed = log_index{6};
+  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "0506");
   check_round_trip(report);
 }
 
@@ -598,7 +599,9 @@ CAF_TEST(horizons and options of history and unreached members are written from 
   condition.horizons = {{"p", 300, 1, 2, 3, 4, 5, 6}};
   condition.history_options = {7, 8};
   condition.unreached = {node_id{3}};
-  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800" "0103");
+  condition.trouble_kinds = {"k"};
+  condition.common_options = {"o"};
+  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800" "0103" "01016b" "01016f");
   check_round_trip(condition);
 }
 

@@ -115,6 +115,19 @@ CAF_TEST(status says how many nodes may fail) {
   overview.members[1].is_alive = false;
   overview.failures_survived = 1;
   CAF_CHECK(shows(overview, "2 of each partition; 1 more node may fail"));
+  overview.failures_survived = 0;
+  overview.partitions[0].lacks_quorum = true;
+  CAF_CHECK(shows(overview, "2 of each partition; 1 partition has no quorum"));
+}
+
+CAF_TEST(differing options are a warning that leaves the verdict alone) {
+  auto overview = two_nodes(false, false);
+  const auto says = [&](const std::string& text) { return formatted(status_answer{overview}).find(text) != std::string::npos; };
+  overview.members[0].common_options = std::vector<std::string>{"--election-timeout 1s", "--logs own"};
+  CAF_CHECK(!says("options"));
+  overview.members[1].common_options = std::vector<std::string>{"--election-timeout 1s"};
+  CAF_CHECK(says("\noptions      n1 has --logs own, but n2 does not; give all nodes the same value\nhealthy"));
+  CAF_CHECK(!says("--election-timeout"));
 }
 
 CAF_TEST(an addition beyond the replicas offers both ways to grow) {
@@ -280,13 +293,13 @@ CAF_TEST(status says how many partitions share a log) {
   for (std::uint32_t id = 1; id < 4; ++id) overview.partitions.push_back({id, "n1", 4, {}});
   overview.partitions[1].log = overview.partitions[2].log = log_state::shared;
   overview.partitions[3].log = log_state::joining;
-  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 shared, 1 joining\n") != std::string::npos);
+  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 for 4 partitions; 1 partition joining a shared log\n") != std::string::npos);
   CAF_CHECK(formatted(status_answer{overview}, json_style).find(R"("logs":{"shared":2,"joining":1})") != std::string::npos);
   CAF_CHECK(formatted(cluster_answer{overview}, json_style).find(R"("log":"joining")") != std::string::npos);
   overview.partitions[3].log = log_state::shared;
   CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         one for all partitions\n") != std::string::npos);
   overview.partitions[3].log = log_state::returning;
-  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 shared, 1 returning\n") != std::string::npos);
+  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         1 for 4 partitions; 1 partition leaving a shared log\n") != std::string::npos);
 }
 
 CAF_TEST(a partition is described) {
@@ -607,4 +620,9 @@ CAF_TEST(the lines of status say which of them warn) {
   put_status_lines(status, two_nodes(true, false));
   CAF_CHECK_EQUAL(status["lines"][2].dump(), R"({"name":"nodes","text":"1 of 2 alive, down: n2","warns":true})");
   CAF_CHECK_EQUAL(status["lines"][3].dump(), R"({"name":"partitions","text":"1, 0 without a leader","warns":false})");
+  auto troubled = two_nodes(false, false);
+  troubled.members[1].troubles = {"it is full"};
+  troubled.members[1].trouble_kinds = {"disk"};
+  put_status_lines(status, troubled);
+  CAF_CHECK_EQUAL(status["lines"].back().dump(), R"({"name":"trouble","text":"n2: it is full","warns":true,"kind":"disk"})");
 }
