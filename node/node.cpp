@@ -32,7 +32,7 @@ std::string running_node::implementation::metrics_text() {
 
 std::string running_node::waits_for() {
   const auto status = implementation_->status();
-  if (!status) return "the node is too busy to say";
+  if (!status) return "the node is too busy to report its state";
   return status->readiness.is_ready ? "" : status->readiness.reason.empty() ? "starting" : status->readiness.reason;
 }
 
@@ -57,7 +57,7 @@ void running_node::watch_history() {
                               std::string(level < routing::history_rule::level_min ? "upgrade all nodes, and then " : "") +
                               "limit it for database 0 and each other one in use, as in: cluster set history redis0: 1h";
   if (is_unlimited) node.events->write(severity::warn, "history has no limit", {{"reason", trouble}});
-  tell_trouble("history", is_unlimited ? trouble : "");
+  tell_trouble("unlimited history", is_unlimited ? trouble : "");
 }
 
 running_node::running_node(std::unique_ptr<implementation> implementation) : implementation_(std::move(implementation)) {}

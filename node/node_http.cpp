@@ -50,6 +50,16 @@ bool is_of_member(const actors::shared_addresses& places, const std::string& nam
   });
 }
 
+std::string why_closed_to_data(const config::node_options& options) {
+  const std::string remedy =
+      options.http_serves == config::http_service::by_protection
+          ? "other machines reach it without TLS; start the node with --certs and without --also-plain, or "
+            "with --http-serves all"
+          : "of --http-serves status; start the node with --http-serves all";
+  return ": this port serves neither the console nor the HTTP API, because " + remedy +
+         ", or run kahuna-cli console on your own machine";
+}
+
 long dialing_clients_max() { return static_cast<long>(std::min<std::size_t>(messages::open_files_max() / 32, 512)); }
 
 // The address by which the http port's clients know their own node.
@@ -179,14 +189,16 @@ std::optional<start_failure> running_node::implementation::open_http() {
     if (!options.anonymous_user.empty())
       events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});
   } else if (options.http && options.http_serves == config::http_service::by_protection) {
-    events->write(severity::info, "http port tells the state alone",
+    events->write(severity::info, "http port serves only the status",
                   {{"http", options.http->text()},
                    {"reason",
-                    "other machines reach it without TLS, and could read and change all data by the HTTP API; give --certs, or "
+                    "the console and the HTTP API are off, because other machines could read and change all data without TLS; "
+                    "give --certs, or "
                     "--http-serves all if that is intended"}});
   }
 
   ports::server_options serving;
+  if (options.http && !serves_data(options, *listening)) serving.why_missing = why_closed_to_data(options);
   const auto shares = shares_of_open_files(memory.total);
   serving.connections_max = shares.http_max;
   serving.kept_free = shares.kept_free;

@@ -227,7 +227,7 @@ admission server::admit(const request& head, bool is_over_tls) {
       admitted.refused = refusal{503, "this node serves its maximum number of requests; retry"};
     return admitted;
   }
-  admitted.refused = refusal{404, "there is no " + head.path() + " here"};
+  admitted.refused = refusal{404, "there is no " + head.path() + " here" + options_.why_missing};
   return admitted;
 }
 

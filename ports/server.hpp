@@ -55,6 +55,7 @@ struct server_options {
   // are dismissed. Callers by HTTP and gRPC are served until the server drains.
   std::function<bool()> is_leaving{};
   std::function<void(int change)> count_conversations{};  // as their connections open and close
+  std::string why_missing{};                              // is appended to the refusal of a path that no door takes
 };
 
 class server;

@@ -2,7 +2,7 @@
 
 import { chartsView } from './charts.js';
 import { contact } from './contact.js';
-import { health, openWarning } from './health.js';
+import { health, isOpen } from './health.js';
 import { historyView } from './history_rules.js';
 import { loaded } from './load.js';
 import { membersView } from './members.js';
@@ -16,7 +16,7 @@ import { linesView, summaryView } from './summary.js';
 function overview(own, status) {
   const isStale = Boolean(contact.silence || health.load.error);
   return [
-    summaryView(status, isStale ? health.load.readAt : null),
+    summaryView(status, isStale ? health.load.readAt : null, isOpen()),
     chartsView(status.activity),
     own.question.view(),
     membersView(status, own, isStale),
@@ -41,7 +41,6 @@ export const Cluster = {
   view({ state: own }) {
     return [
       m('.row.between', [m('h1', 'Cluster'), allowChanges()]),
-      openWarning(),
       loaded(health.load, status => overview(own, status)),
     ];
   },

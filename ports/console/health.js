@@ -27,8 +27,11 @@ export const health = {
   },
 };
 
-/** @returns {object | false} A warning if the node serves requests that name no user. */
-export const openWarning = () => health.caller.data?.user === null && m('.sheet.warning', { role: 'note' }, [
+/** @returns {boolean} Whether the node serves requests that name no user. */
+export const isOpen = () => health.caller.data?.user === null;
+
+/** @returns {object | false} */
+export const openWarning = () => isOpen() && m('.sheet.warning', { role: 'note' }, [
   m('strong', 'Everybody may do everything.'),
   ' This cluster is open: it serves requests without a login, and users and rights do not limit them. Nodes that are started with ',
   m('code', '--certs'), ' require a login. ', pageLink('operate/security.md#securing-an-open-cluster'),

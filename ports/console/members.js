@@ -59,7 +59,8 @@ function memberRow(member, members, question, isStale) {
 function zoneRow(zone, status, isStale) {
   const known = zone && !isStale && Object.hasOwn(status.zones, zone) && status.zones[zone];
   const isDown = known && !zonesThatAnswer(status).has(zone);
-  const [look, text] = isDown ? ['span.bad', 'is down'] : known?.may_fail ? ['span.faint', 'may fail'] : ['span.warn', 'must not fail'];
+  const [look, text] = isDown ? ['span.bad', 'is down']
+    : known?.may_fail ? ['span.faint', '– the cluster survives its loss'] : ['span.warn', 'must not fail'];
   return m('tr.zone', { key: `zone ${zone ?? ''}` }, m('td', { colspan: 10 }, [
     m('strong', zone ? `Zone ${zone}` : 'Without a zone'), ' ',
     known ? m(look, text) : null,

@@ -17,8 +17,8 @@ function zonesText({ zones, nodes_without_zone: without, replication_factor: fac
   if (!zones) return `replication factor ${factor}`;
   if (without) return 'not every node has a zone';
   const vital = Object.keys(zones).filter(zone => !zones[zone].may_fail);
-  if (vital.length === 0) return 'or any one zone';
-  return vital.length === Object.keys(zones).length ? 'and no zone' : `${vital.join(', ')} must not fail`;
+  if (vital.length === 0) return 'or of any one zone';
+  return vital.length === Object.keys(zones).length ? 'and of no zone' : `but not of zone ${vital.join(', ')}`;
 }
 
 /** @param {object} status @returns {string} */
@@ -44,7 +44,7 @@ function tilesView(status) {
   const stored = field => size((status.history_usage ?? []).reduce((sum, usage) => sum + (usage[field] ?? 0), 0));
   return m('.tiles', [
     tile('Nodes that answer', `${status.nodes_alive} of ${status.nodes}`, answeringZonesText(status), lacking > 0 ? 'warn' : ''),
-    tile('May fail now', mayFail === 0 ? 'no node' : counted(mayFail, 'node'), zonesText(status), mayFail === 0 ? 'warn' : ''),
+    tile('Survives the loss of', mayFail === 0 ? 'no node' : counted(mayFail, 'node'), zonesText(status), mayFail === 0 ? 'warn' : ''),
     tile('Partitions with a leader', `${status.partitions - leaderless} of ${status.partitions}`,
       lacking === 0 ? 'all replicas answer' : `${lacking} with missing replicas`,
       leaderless > 0 && status.health === 'impaired' ? 'bad' : ''),
@@ -53,12 +53,21 @@ function tilesView(status) {
   ]);
 }
 
-/** @param {object} status @param {Date | null} staleSince When the status was read, if it is out of date. @returns {object[]} */
-export function summaryView(status, staleSince) {
+/** @param {import('./remedies.js').Warning} warning @returns {object} */
+const warningView = ({ texts, effects, remedy, page }) => m('li', { key: remedy }, [
+  texts.map(text => m('.warn', text)), remedy, ' ', pageLink(page),
+  effects.length > 0 ? m('details.faint', [m('summary', counted(effects.length, 'effect')), effects.map(text => m('div', text))]) : null,
+]);
+
+/**
+ * @param {object} status @param {Date | null} staleSince When the status was read, if it is out of date.
+ * @param {boolean} isOpen Whether this node serves requests that name no user. @returns {object[]}
+ */
+export function summaryView(status, staleSince, isOpen) {
   if (staleSince)
     return [m('.sheet', m('.verdict', ['The present state is unknown. At ', moment(staleSince), ` the cluster was ${status.health}.`]))];
   const look = { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health];
-  const warnings = warningsOf(status).map(({ texts, remedy, page }) => m('li', [texts.map(text => m('.warn', text)), remedy, ' ', pageLink(page)]));
+  const warnings = warningsOf(status, isOpen).map(warningView);
   const progress = (status.lines ?? []).filter(({ name }) => name === 'progress').map(({ text }) => m('li', text));
   return [
     m('.sheet', [

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { remedies, warningsOf } from '../../../ports/console/remedies.js';
+import { outage, remedies, warningsOf } from '../../../ports/console/remedies.js';
 
 const top = new URL('../../../', import.meta.url);
 const textOf = path => readFileSync(new URL(path, top), 'utf8');
@@ -17,27 +17,43 @@ const sourcesIn = folder => readdirSync(new URL(folder, top), { withFileTypes: t
   (entry.isDirectory() ? sourcesIn(`${folder}${entry.name}/`) : entry.name.endsWith('.cpp') ? [textOf(folder + entry.name)] : []));
 
 test('the page and the anchor of each warning exist', () => {
-  for (const [, , , page] of remedies) {
+  for (const [, page] of [...remedies.values(), outage]) {
     const [path, anchor] = page.split('#');
     assert.ok(anchorsOf(textOf(`docs/${path}`)).includes(anchor), `there is no ${page}`);
   }
 });
 
-test('the words by which a warning is recognized are in the programs', () => {
-  const sources = ['actors/', 'client/', 'core/routing/', 'node/'].flatMap(sourcesIn).join('\n');
-  for (const [name, part] of remedies) {
-    assert.ok(sources.includes(`"${name}"`), `status has no line ${name}`);
-    assert.ok(sources.includes(part), `no message contains "${part}"`);
-  }
+test('the programs and the console know the same kinds', () => {
+  const sources = ['actors/', 'client/', 'node/'].flatMap(sourcesIn).join('\n');
+  for (const kind of remedies.keys()) assert.ok(kind === 'move' || new RegExp(`"${kind}(: )?"`).test(sources), `no warning is of the kind ${kind}`);
+  const told = [...sources.matchAll(/(?:trouble_told\{|tell_trouble\(|add_trouble\(\w+, )"([^":]+)/g)].map(([, kind]) => kind);
+  assert.ok(told.length > 10);
+  for (const kind of told) assert.ok(remedies.has(kind), `the kind ${kind} has no remedy`);
 });
 
-test('every line that warns gets a remedy, and the worst comes first', () => {
-  const lines = [['nodes', '1 of 3 alive, down: n2, n3', true], ['partitions', '16, 16 without a leader', true], ['formats', '8', false],
-    ['trouble', 'n1: the disk is full: 3 MiB are free', true], ['trouble', 'n1: something new', true], ['new', 'of a later release', true]];
-  const warnings = warningsOf({ lines: lines.map(([name, text, warns]) => ({ name, text, warns })), verdict: 'impaired: …' });
-  assert.deepEqual(warnings.map(({ page }) => page.split('#')[1]),
-    ['requests-fail-with-unavailable', 'a-node-is-down', 'a-disk-fills-up', 'messages-in-the-log']);
-  assert.deepEqual(warnings.at(-1).texts, ['n1: something new', 'new: of a later release']);
-  assert.match(warningsOf({ verdict: 'impaired: clients are refused, because the cluster moves' })[0].page, /a-planned-move/);
-  assert.deepEqual(warningsOf({ verdict: 'healthy: every node answers' }), []);
+const warnings = (lines, more = {}, isOpen = false) =>
+  warningsOf({ lines: lines.map(([name, text, kind]) => ({ name, text, kind, warns: true })), verdict: 'impaired: …', ...more }, isOpen);
+const anchors = (...given) => warnings(...given).map(({ page }) => page.split('#')[1]);
+
+test('the kind chooses the remedy whatever the words are, and the worst comes first', () => {
+  const lines = [['access', 'open: …', 'open'], ['trouble', 'n1: the disk is full', 'clock'], ['trouble', 'n1: in other words', 'disk'],
+    ['trouble', 'n1: of an older release'], ['new', 'of a later release', 'constructor']];
+  assert.deepEqual(anchors(lines), ['a-disk-fills-up', 'a-clock-is-wrong', 'messages-in-the-log', 'securing-an-open-cluster']);
+  assert.deepEqual(warnings(lines)[2].texts, ['n1: of an older release', 'new: of a later release']);
+  assert.deepEqual(anchors([], { moving_to: 'standby:4870' }), ['a-planned-move']);
+  assert.deepEqual(warningsOf({ lines: [{ name: 'nodes', text: '3 of 3 alive', warns: false }], verdict: 'healthy' }), []);
+});
+
+test('a cause has one warning, which includes its effects', () => {
+  const effects = [['partitions', '16 without a leader'], ['zones', 'no zone may fail'], ['trouble', 'n1: not ready', 'readiness']];
+  const [down, ...others] = warnings([['nodes', 'down: n2, n3'], ...effects]);
+  assert.deepEqual([down.texts, down.effects.length, down.remedy, others], [['nodes: down: n2, n3'], 3, outage[0], []]);
+  assert.deepEqual(anchors([['nodes', 'down: n3'], effects[1]]), ['a-node-is-down']);
+  assert.deepEqual(warnings(effects).map(({ texts }) => texts), [['partitions: 16 without a leader']]);
+  assert.deepEqual(anchors([effects[1]]), ['checking-the-zones']);
+});
+
+test('an open cluster is named once', () => {
+  assert.deepEqual(warnings([['access', 'open: …', 'open']], {}, true).map(({ texts }) => texts), [['open: …']]);
+  assert.deepEqual(anchors([], {}, true), ['securing-an-open-cluster']);
 });

@@ -340,7 +340,7 @@ CAF_TEST(a node that can not listen says why) {
     CAF_CHECK_EQUAL(refused.status, 2);
     return refused.error;
   };
-  CAF_CHECK(refusal("nowhere.test:" + std::to_string(free_port())).find("stands for no address") != std::string::npos);
+  CAF_CHECK(refusal("nowhere.test:" + std::to_string(free_port())).find("does not resolve to an address") != std::string::npos);
   // Clients that use the other address would reach a foreign program.
   const int port = free_port();
   const deaf_port taken("127.0.0.1", port);
@@ -369,4 +369,14 @@ CAF_TEST(three nodes that start together log no warnings) {
       if (line.find("warn") != std::string::npos && !is_right(line)) warnings += line + '\n';
     CAF_CHECK_EQUAL(warnings, "");
   }
+}
+
+CAF_TEST(a port that serves only the status says how to get the console) {
+  cluster nodes({.nodes = 1, .node_arguments = {"--http-serves", "status"}});
+  nodes.start_all_and_wait();
+  const auto answer = http_get(nodes.http_port(1), "/", milliseconds(10'000));
+  CAF_REQUIRE(answer.has_value());
+  CAF_CHECK_EQUAL(answer->status, 404);
+  for (const auto* advice : {"--http-serves all", "kahuna-cli console"})
+    CAF_CHECK(answer->body.find(advice) != std::string::npos);
 }

@@ -12,7 +12,7 @@ const warning = (page, text) => page.getByRole('list', { name: 'warnings' }).get
 export default {
   async 'each node has its disk, memory and uptime, and each partition its replicas'() {
     const page = await open('/cluster');
-    await tileSays(page, 'May fail now', '1 node');
+    await tileSays(page, 'Survives the loss of', '1 node');
     await tileSays(page, 'Fullest disk', /^\d+%$/);
     assert.equal(await page.getByRole('row', { name: /^n\d alive \d+% [\d.]+ \w+ free [\d.]+ MiB \d+ (ms|s|min)/ }).count(), 3);
     await eventually(async () => {
@@ -35,6 +35,18 @@ export default {
     await sees(page, 'Zone a must not fail');
     await tileSays(page, 'Nodes that answer', 'in 2 of 3 zones');
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+  },
+
+  async 'an outage has one warning, and its effects are folded away'() {
+    const page = await open('/cluster');
+    await without([1, 2], async () => {
+      const down = warning(page, 'down: n2, n3');
+      await down.getByText('rescue the data of the others').waitFor();
+      await down.getByText('2 effects').click();
+      await down.getByText('n1: not ready').waitFor();
+      // The other one says that the cluster is open.
+      assert.equal(await warning(page, /./).count(), 2);
+    });
   },
 
   async 'a node that gets its replicas is shown with its progress'() {
@@ -62,7 +74,7 @@ export default {
       const down = warning(page, 'down: n3');
       await down.getByText('or replace it. See docs/operate/failures.md#a-node-is-down.').waitFor();
       assert.equal(await down.getByRole('link').count(), 0);
-      await tileSays(page, 'May fail now', 'no node');
+      await tileSays(page, 'Survives the loss of', 'no node');
       await tileSays(page, 'Partitions with a leader', '4 with missing replicas');
       assert.equal(await replicas(page, /on n3: no answer$/).count(), 4);
 

@@ -7,6 +7,19 @@ import { command, entry, get, http, set } from '../nodes.mjs';
 
 const isOnScreen = locator => locator.evaluate(element => element.getBoundingClientRect().right <= innerWidth);
 
+/** Runs in the page. Returns the labels of cells that do not fit, and the tables that would have to be scrolled sideways. */
+function cutTexts() {
+  const pen = document.createElement('canvas').getContext('2d');
+  const labels = [...document.querySelectorAll('td')].flatMap(cell => {
+    const { content, font, width, whiteSpace } = getComputedStyle(cell, '::before');
+    const label = content.match(/^"(.*?)"/)?.[1] ?? '';
+    pen.font = font;
+    return (whiteSpace === 'nowrap' ? [label] : label.split(' ')).filter(part => pen.measureText(part).width > parseFloat(width));
+  });
+  const tables = [...document.querySelectorAll('.scroll')].filter(box => box.scrollWidth > box.clientWidth);
+  return [...new Set(labels), ...tables.map(box => box.innerText.slice(0, 40))];
+}
+
 export default {
   async 'markup in names and values is text'() {
     const markup = '<img src=x onerror=alert(1)>';
@@ -151,7 +164,8 @@ export default {
     await sees(page, 'Everybody may do everything');
     await show(page, '/cluster');
     await sees(page, 'healthy: every node answers');
-    await sees(page, 'Everybody may do everything');
+    await page.getByRole('list', { name: 'warnings' }).getByText('may read and change everything').waitFor();
+    assert.equal(await page.getByText('Everybody may do everything').count(), 0);
   },
 
   async 'a long name leaves the values on the screen'() {
@@ -183,7 +197,7 @@ export default {
     await set(name, 'v'.repeat(400));
     const views = [['/cluster', 'Partitions'], ['/keys?prefix=wide%2F', 'vvv'], [keyView(name), 'revision 0'], ['/live', 'Nothing has'],
       ['/locks', /held/], ['/sessions', /last heard|No session/], ['/access', 'logs in by'], ['/shell', 'Try'],
-      ['/script', 'Ctrl-Enter']];
+      ['/script', 'Ctrl-Enter'], ['/top', 'requests/s']];
     for (const [size, width, colorScheme] of [['wide', 1280, 'light'], ['narrow', 390, 'dark']]) {
       const page = await open('/cluster', { width, colorScheme });
       await allow(page).check();
@@ -192,6 +206,7 @@ export default {
         // A narrow window hides the row of headings.
         await page.getByText(text).first().waitFor({ state: 'attached' });
         assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view} is wider than ${width} pixels`);
+        assert.deepEqual(await page.evaluate(cutTexts), [], `${view} cuts texts off at ${width} pixels`);
         await page.screenshot({ path: `${pictures}/${size}-${view.match(/\w+/)[0]}.png` });
       }
     }
