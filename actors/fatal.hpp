@@ -28,9 +28,9 @@ void die_on_exceptions(Self* self) {
     try {
       std::rethrow_exception(pointer);
     } catch (const std::exception& e) {
-      die(status_of(e), std::string("an actor met an exception: ") + e.what());
+      die(status_of(e), std::string("an actor has thrown an exception: ") + e.what());
     } catch (...) {
-      die(fatal_status::failed, "an actor met an exception of no known type");
+      die(fatal_status::failed, "an actor has thrown an exception of an unknown type");
     }
     return {};
   });

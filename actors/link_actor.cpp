@@ -120,7 +120,7 @@ std::optional<error> find_outdated(const link_state& state, const messages::welc
   const auto written = state.settings.acquaintances->noted_level();
   if (said.version >= written) return std::nullopt;
   return error{errc::unavailable, "its program knows formats up to level " + std::to_string(said.version) + ", and this cluster writes those of level " +
-                                      std::to_string(written) + "; start there the release that the other nodes run"};
+                                      std::to_string(written) + "; upgrade it to the release that the other nodes run"};
 }
 
 // Two nodes that differ in this would serve a partition from different logs.

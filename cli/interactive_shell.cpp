@@ -245,7 +245,7 @@ void interactive_shell::take_news() {
   }
   // After a pause of the machine, say: nobody would guess it from the prompt.
   if (events_.take_session_loss())
-    editor_.print(toned("-- the session was lost: its keys are deleted, and its locks are let go", tone::warning, look_.is_coloured) + "\n");
+    editor_.print(toned("-- the session was lost: its keys are deleted, and its locks are released", tone::warning, look_.is_coloured) + "\n");
 }
 
 }  // namespace kahuna::cli

@@ -97,10 +97,10 @@ void refuse_option_as_key(const std::vector<std::string>& command, const std::st
                                               : command.size() == 2 && command.front() == "etcd" && (verb == "get" || verb == "delete");
   if (!takes_keys || token.size() < 3 || !token.starts_with("--")) return;
   if (std::find(after_one_key.begin(), after_one_key.end(), next) != after_one_key.end()) return;
-  const std::string list = token != "--prefix" ? "" : verb.ends_with("get") ? " For all keys that start so: scan by prefix PREFIX."
-                                                                            : " For all keys that start so: delete by prefix PREFIX.";
+  const std::string list = token != "--prefix" ? "" : verb.ends_with("get") ? " For all keys with that prefix: scan by prefix PREFIX."
+                                                                            : " For all keys with that prefix: delete by prefix PREFIX.";
   throw usage_failure("unknown option " + escape_text(token) + "; a command's own options have no dashes." + list +
-                      " A key of that name stands after --: " + verb + " -- " + escape_text(token));
+                      " To use it as a key, put it after --: " + verb + " -- " + escape_text(token));
 }
 
 // The command: whatever follows, but for those options, which are left. After a -- all belongs to it, or to the program that it runs.
@@ -113,7 +113,7 @@ std::vector<po::option> take_words(std::vector<std::string>& tokens) {
     if (token == "--") {
       const std::vector<std::string> rest(tokens.begin() + static_cast<std::ptrdiff_t>(i) + 1, tokens.end());
       if (takes_program(command.value)) {
-        if (rest.empty()) throw usage_failure("no program after --; write what is to run there: lock NAME -- PROGRAM ARGUMENTS");
+        if (rest.empty()) throw usage_failure("no program follows --; name one, as in: lock NAME -- PROGRAM ARGUMENTS");
         found.emplace_back(program_name, rest).original_tokens = rest;
       } else {
         command.value.insert(command.value.end(), rest.begin(), rest.end());
@@ -209,7 +209,7 @@ const std::array<one_shot_option, 11>& one_shot_options() {
 constexpr std::array<std::string_view, 8> detail_names{"value", "expires", "nx", "xx", "cmp", "cmprev", "at", "ephemeral"};
 
 constexpr std::string_view only_begun =
-    "a transaction that is only begun does nothing; give all of its commands, each by -e, or in a file: kahuna-cli < FILE";
+    "begin alone does nothing; give each command of the transaction with -e, or put them in a file: kahuna-cli < FILE";
 
 class reader {
  public:
@@ -226,7 +226,7 @@ class reader {
     chosen.user = has("user") ? text("user") : variables_.user != nullptr ? variables_.user : "";
     if (has("user") && chosen.user.empty()) throw usage_failure("--user needs the name of a user");
     if (!chosen.user.empty() && chosen.certs.empty())
-      throw usage_failure(std::string(has("user") ? "--user" : "KAHUNA_USER") + " needs --certs too: a folder with the ca.crt of the cluster, so that no other one gets to know the password");
+      throw usage_failure(std::string(has("user") ? "--user" : "KAHUNA_USER") + " needs --certs too: a folder with the cluster's ca.crt, so that the login reaches only that cluster");
     if (has("format")) chosen.format = read_format();
     if (has("timeout")) {
       const auto timeout_ms = time("timeout");
@@ -255,9 +255,9 @@ class reader {
     chosen.doubtful_variables = find_doubtful_variables();
     chosen.is_raw = has("raw");
     chosen.is_paged = !has("no-pager");
-    if (chosen.is_raw && chosen.format == output_format::json) throw usage_failure("--raw goes with console output alone");
+    if (chosen.is_raw && chosen.format == output_format::json) throw usage_failure("--raw cannot be combined with --format json; leave one of them out");
     if (chosen.is_raw && (!chosen.one_shot || !has_one_value(*chosen.one_shot)))
-      throw usage_failure("--raw goes with a single get, add, count, ttl, lock, eval or run, whose answer is one value");
+      throw usage_failure("--raw works only with a single get, add, count, ttl, lock, eval or run, whose answer is one value");
     return chosen;
   }
 
@@ -327,7 +327,7 @@ class reader {
   }
 
   void read_program_command(options& chosen) const {
-    if (chosen.one_shot || !chosen.commands.empty()) throw usage_failure("a program after -- goes with one command, and with no -e; leave out the others");
+    if (chosen.one_shot || !chosen.commands.empty()) throw usage_failure("a program after -- needs exactly one command, without -e; leave out the others");
     auto order = read_program(given_[words_name].as<std::vector<std::string>>(), given_[program_name].as<std::vector<std::string>>());
     if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
     chosen.program = std::get<program_command>(std::move(order));
@@ -338,7 +338,7 @@ class reader {
     if (words.size() == 1) return order;
     order.port = parse_whole<std::uint16_t>(words[1]).value_or(0);
     if (words.size() > 2 || order.port == 0)
-      throw usage_failure("console takes a port from 1 to 65535, or nothing: then a free one is taken");
+      throw usage_failure("console takes a port from 1 to 65535; leave it out to get a free one");
     return order;
   }
 
@@ -428,7 +428,7 @@ class reader {
       throw usage_failure(message + (has_dashes ? "; a command's own options have no dashes" : ""));
     }
     auto* asked = std::get_if<request>(&parsed);
-    if (asked == nullptr) throw usage_failure(escape_text(words.front()) + " is a command for the shell, which is kahuna-cli without a command, at a terminal");
+    if (asked == nullptr) throw usage_failure(escape_text(words.front()) + " works only in the interactive shell; to open it, run kahuna-cli without a command");
     if (command_of<kv::begin_command>(*asked) != nullptr) throw usage_failure(std::string(only_begun));
     refuse_brief(*asked);
     // A single command can't have the option `session`, so the value was meant.
@@ -443,11 +443,11 @@ class reader {
   static void refuse_brief(const request& asked) {
     const auto* lock = command_of<kv::lock_command>(asked);
     if (lock != nullptr && lock->expires_ms == 0)
-      throw usage_failure("the lock would be free again as soon as this has ended; give ex TIME, or a command after --: kahuna-cli lock " +
+      throw usage_failure("the lock would be released as soon as this command ends; give ex TIME, or a command after --: kahuna-cli lock " +
                           shell_quoted(lock->name) + " -- COMMAND");
     if (command_of<kv::attach_request>(asked) != nullptr)
-      throw usage_failure("the key would be deleted again as soon as this has ended; give ex TIME instead of session, or set it in a shell "
-                          "that stays");
+      throw usage_failure("the key would be deleted as soon as this command ends; give ex TIME instead of session, or set it in an "
+                          "interactive shell");
   }
 
   void read_one_shot(options& chosen) const {
@@ -460,7 +460,7 @@ class reader {
     if (found && has("execute")) throw usage_failure("--" + std::string(found->name) + " and -e exclude each other; give one of them");
     for (const auto detail : detail_names) {
       if (!has(detail)) continue;
-      if (!found) throw usage_failure("--" + std::string(detail) + " needs an operation that it belongs to, such as --set");
+      if (!found) throw usage_failure("--" + std::string(detail) + " needs an operation, such as --set");
       if (std::find(found->details.begin(), found->details.end(), detail) == found->details.end())
         throw usage_failure("--" + std::string(detail) + " does not go with --" + std::string(found->name));
     }

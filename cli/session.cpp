@@ -135,7 +135,7 @@ void session::run_request(const request& asked, std::size_t number) {
 answer session::run_with_login(access_order order) {
   const auto made = password_    ? login_for(order, *password_)
                     : make_login_ ? make_login_(order)
-                                  : result<made_login>(error{errc::invalid_argument, "there is nobody to ask for a password"});
+                                  : result<made_login>(error{errc::invalid_argument, "there is no terminal at which to ask for a password"});
   if (!made) return to_answer(order, made.error(), std::chrono::steady_clock::now());
   put_login(order, *made);
   auto given = run_(order);
@@ -361,7 +361,7 @@ void session::remark(const request& asked, const answer& a) {
   };
   if (!statement->doubt.empty() && !is_watch(asked)) tell("doubt", statement->doubt);
   if (is_alone_ && ends_with_program(a))
-    tell("ending", "this ended with the command; what is to last goes with ex TIME, or into a shell that stays");
+    tell("ending", "the session ended with this command; to keep a key or lock, give ex TIME, or use an interactive shell");
   const auto* set = kv::set_of(statement->what);
   const auto* is_set = std::get_if<kv::set_response>(&a.what);
   if (set != nullptr && is_set != nullptr && is_set->is_set) tell_expiry(*statement->key, set->expires_ms);
@@ -383,7 +383,7 @@ void session::remark(const request& asked, const answer& a) {
   if (!confirm_ && wanted != nullptr && !wanted->is_confirmed && compared != nullptr && !compared->plan->differences.empty())
     tell("undo", "nothing was changed; write yes at the end to do it");
   if (is_captured_ && std::holds_alternative<kv::get_response>(a.what))
-    tell("capture", "this has the revision and the time besides; kahuna-cli get KEY --raw prints the value alone");
+    tell("capture", "this output includes the revision and the time; kahuna-cli get KEY --raw prints the value alone");
 }
 
 // How many keys start so, up to a bound.
@@ -428,7 +428,7 @@ void session::remark_before_watch(const request& asked) {
   const auto& watch = std::get<kv::watch_command>(statement.what);
   if (asides_ == nullptr || !transaction_.is_none() || watch.kind != kv::watched_kind::key || !watch.name.ends_with('/')) return;
   if (const auto count = count_below(watch.name, watch.space); count != 0)
-    *asides_ << "-- this watches a single key of that name; " << keys_that_start(count, watch.name) << ": watch by prefix tells of them"
+    *asides_ << "-- this watches a single key of that name; " << keys_that_start(count, watch.name) << ": watch by prefix reports their changes"
              << std::endl;
 }
 

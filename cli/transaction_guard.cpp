@@ -17,8 +17,7 @@ std::optional<outcome> transaction_guard::refuse(const request& asked) {
                  "the transaction was rolled back, because " +
                      (is_no_ ? "the condition of line " + std::to_string(failed_in_) +
                                    " does not hold; none of its writes is stored (--on-error continue ignores this)"
-                             : "line " + std::to_string(failed_in_) +
-                                   " had an error, which says what to do; none of its writes is stored")};
+                             : "line " + std::to_string(failed_in_) + " had an error; none of its writes is stored")};
   begun_in_ = failed_in_ = 0;
   return is_rollback ? std::optional<outcome>(kv::rollback_response{}) : std::nullopt;
 }

@@ -141,7 +141,7 @@ void add_old_promises(const heard& all, member_overview& member) {
     if (const auto anchor = std::to_string(replica.promise_anchor.value); replica.promise_age_ms >= old_ms)
       add_trouble(member, "blocked keys", "a transaction has blocked keys of partition " + std::to_string(replica.partition.value) + " for " +
                          std::to_string(replica.promise_age_ms / 1000) + " s, and only partition " + anchor +
-                         " can decide it; see that a majority of its replicas runs");
+                         " can decide it; check that a majority of its replicas is running");
 }
 
 bool are_linked(const heard& all, node_id one, node_id other) {

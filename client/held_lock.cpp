@@ -426,7 +426,7 @@ result<kv::relock_response> held_lock::relock(std::chrono::milliseconds expires)
   if (!state_->is_timed)
     return error{errc::invalid_argument,
                  "lock " + state_->name +
-                     " is held as long as the session lives; only one that was taken with `expires` is held on for a time"};
+                     " is held as long as the session lives; only a lock that was taken with `expires` can be extended"};
   const auto sent = boot_time_now();
   const duration whole = expires;
   {

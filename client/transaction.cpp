@@ -98,7 +98,7 @@ std::optional<kv::operation_response> transaction::state::answer_here(const kv::
   if (kv::is_whole(step))
     return error{errc::invalid_argument, "this step is a transaction of its own; give it to the client's run_script or run_and_commit"};
   // One that waits for a lock can be given up; what is being committed can't.
-  if (is_under_way && (!is_rollback || is_commit_under_way)) return error{errc::invalid_argument, "the step before is still under way"};
+  if (is_under_way && (!is_rollback || is_commit_under_way)) return error{errc::invalid_argument, "the previous step is still under way"};
   if (in == phase::ended) return error{errc::invalid_argument, "the transaction has ended"};
   if (in == phase::aborted) {
     if (!is_rollback) return transaction_over(why, is_advice_in_reason);
@@ -108,7 +108,7 @@ std::optional<kv::operation_response> transaction::state::answer_here(const kv::
   const bool is_last = is_commit || is_rollback;
   const bool is_writing = !at_commit.empty() || std::holds_alternative<kv::write_and_commit_step>(step);
   if (is_writing && !is_last)
-    return error{errc::invalid_argument, "what was given to the commit comes last; commit, or roll back"};
+    return error{errc::invalid_argument, "no step may follow the writes that were left for the commit; commit, or roll back"};
   if (is_writing && is_commit && as_of != timestamp{}) return only_reads();
   if (is_last && (as_of != timestamp{} || !(has_anchor || (is_commit && is_writing)))) {
     // Nothing of it is anywhere else.
@@ -426,7 +426,7 @@ result<std::vector<kv::step_answer>> transaction::run(std::vector<kv::step_opera
   const auto asked = operations.size();
   auto done = run_step<kv::several_response>(kv::several_step{std::move(operations)});
   if (!done) return done.error();
-  if (done->answers.size() != asked) return error{errc::internal, "a node answered another number of operations than it was asked"};
+  if (done->answers.size() != asked) return error{errc::internal, "a node answered with the wrong number of results"};
   return std::move(done->answers);
 }
 

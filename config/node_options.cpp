@@ -214,7 +214,7 @@ result<settings> read_file(const std::string& path) {
     const auto origin = "line " + std::to_string(line) + " of " + path;
     if (!option_names().contains(name) || name == "config" || is_for_command_line(name))
       return wrong(origin + ": there is no option '" + name + "'" + guess_for(name) + "; see --help");
-    if (given.contains(name)) return wrong(origin + ": '" + name + "' stands there twice; keep one");
+    if (given.contains(name)) return wrong(origin + ": '" + name + "' is set twice; keep one");
     given[name] = {value, origin, written};
   }
   return given;
@@ -279,7 +279,7 @@ class reader {
   // A number of milliseconds, or a time with units.
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, " ms, or a time such as 300ms, 5s or 7d", [&](const std::string& value) -> std::optional<std::uint64_t> {
+    with_unit(name, into, least, most, {"a time", " ms", "300ms, 5s or 7d"}, [&](const std::string& value) -> std::optional<std::uint64_t> {
       // Released nodes took M for minutes, and must still start.
       const auto ms = parse_duration_ms(to_lower(value));
       if (ms && !parse_duration_ms(value)) doubt(name, "is taken as minutes" + advice_on_time(value));
@@ -290,16 +290,27 @@ class reader {
   // A number of bytes, or a size with a unit.
   template <class Number>
   void size(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, " bytes, or a size such as 512KiB, 2MiB or 1GiB", [](const std::string& value) { return parse_bytes(value); });
+    with_unit(name, into, least, most, {"a size", " bytes", "512KiB, 2MiB or 1GiB"}, [](const std::string& value) { return parse_bytes(value); });
   }
+
+  struct quantity {
+    std::string name;
+    std::string unit;  // of a plain number
+    std::string examples;
+  };
 
   // `into`: a number, or an optional one.
   template <class Number, class Parse>
-  void with_unit(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most, const std::string& what, Parse parse) {
+  void with_unit(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most, const quantity& what, Parse parse) {
     text(name, [&](const std::string& value) -> std::optional<std::string> {
       const auto parsed = parse(value);
-      if (!parsed || *parsed < least || *parsed > most)
-        return "is no whole number from " + std::to_string(least) + " to " + std::to_string(most) + what;
+      if (!parsed || *parsed < least || *parsed > most) {
+        // Nobody needs to be told the limit of the type.
+        const auto range = most < std::uint64_t{1} << 48 ? " from " + std::to_string(least) + " to " + std::to_string(most) + what.unit
+                           : least != 0                  ? " of at least " + std::to_string(least) + what.unit
+                                                         : "";
+        return "is not " + what.name + range + (what.examples.empty() ? "" : "; give a whole number with a unit, such as " + what.examples);
+      }
       if constexpr (requires { into.value(); })
         into = static_cast<typename Number::value_type>(*parsed);
       else
@@ -310,7 +321,7 @@ class reader {
 
   template <class Number>
   void number(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, "", [](const std::string& value) { return parse_whole<std::uint64_t>(value); });
+    with_unit(name, into, least, most, {"a whole number", "", ""}, [](const std::string& value) { return parse_whole<std::uint64_t>(value); });
   }
 
   template <class T>
@@ -336,7 +347,7 @@ class reader {
   // What may be wrong with the value and is hard to see.
   static std::string cause_in(std::string_view value) {
     if (value.empty()) return "; the value is empty: give one, or leave the option out";
-    if (value.ends_with('.')) return "; there is a period after it: leave that out";
+    if (value.ends_with('.')) return "; remove the period after it";
     // U+FF01 to U+FF5E.
     if (value.find("\xef\xbc") != std::string_view::npos || value.find("\xef\xbd") != std::string_view::npos)
       return "; it has full-width letters: write ordinary ones";
@@ -356,7 +367,7 @@ std::optional<std::string> take_members(const std::string& value, node_options& 
   while (std::getline(in, entry, ',')) {
     entry = trim(entry);
     const auto equals = entry.find('=');
-    if (equals == std::string::npos) return "has '" + entry + "', which is no NAME=HOST:PORT";
+    if (equals == std::string::npos) return "has '" + entry + "', which is not of the form NAME=HOST:PORT";
     const auto name = entry.substr(0, equals);
     if (!routing::is_node_name(name)) return "names a member '" + name + "'; a name is 1 to 64 letters, digits, '-', '_' or '.'";
     const auto address = parse_endpoint(entry.substr(equals + 1));
@@ -371,7 +382,7 @@ std::optional<std::string> take_members(const std::string& value, node_options& 
 }
 
 std::optional<std::string> store_name(const std::string& value, std::string& into) {
-  if (!routing::is_node_name(value)) return "is no name of 1 to 64 letters, digits, '-', '_' or '.'";
+  if (!routing::is_node_name(value)) return "is not a name of 1 to 64 letters, digits, '-', '_' or '.'";
   into = value;
   return std::nullopt;
 }
@@ -390,7 +401,7 @@ std::optional<std::string> take_list(const std::string& value, std::vector<std::
   for (std::size_t begin = 0; begin <= value.size();) {
     const auto end = std::min(value.find(',', begin), value.size());
     parts.push_back(to_lower(trim(value.substr(begin, end - begin))));
-    if (!is_right(parts.back())) return "has '" + parts.back() + "', which is no " + kind;
+    if (!is_right(parts.back())) return "has '" + parts.back() + "', which is not a valid " + kind;
     begin = end + 1;
   }
   into = std::move(parts);
@@ -410,7 +421,7 @@ std::optional<std::string> take_shares(reader& read, const std::string& value, n
     const auto equals = part.rfind('=');
     const auto prefix = trim(part.substr(0, equals));
     const auto bytes = equals == std::string::npos ? 0 : parse_bytes(trim(part.substr(equals + 1))).value_or(0);
-    if (prefix.empty() || bytes == 0) return "has '" + part + "', which is no share; give a prefix and a size, such as redis100:=64MiB";
+    if (prefix.empty() || bytes == 0) return "has '" + part + "', which is not a share; give a prefix and a size, such as redis100:=64MiB";
     if (std::ranges::any_of(options.ephemeral_shares, [&](const auto& share) { return share.first == prefix; }))
       return "has the prefix '" + prefix + "' twice; give it one size";
     options.ephemeral_shares.emplace_back(prefix, bytes);
@@ -439,12 +450,12 @@ bool is_origin(const std::string& origin) {
 std::optional<error> check_together(node_options& options) {
   if (options.election_timeout_ms < 3 * options.heartbeat_interval_ms)
     return wrong("--election-timeout " + std::to_string(options.election_timeout_ms) + " is less than 3 times --heartbeat-interval " +
-                 std::to_string(options.heartbeat_interval_ms) + "; raise the one or lower the other");
+                 std::to_string(options.heartbeat_interval_ms) + "; raise the timeout, or lower the interval");
   if (options.join && options.is_initial_cluster_given)
     return wrong("--join and --initial-cluster are both given: a node either joins a cluster or forms one; give one of them");
   if (options.join && *options.join == options.listen)
     return wrong("--join and --listen are both " + options.listen.text() + "; give --join the address of another member");
-  if (options.also_plain && options.certs.empty()) return wrong("--also-plain goes with --certs alone: without that all connections are plain; leave it out");
+  if (options.also_plain && options.certs.empty()) return wrong("--also-plain needs --certs, because all connections are plain without it; add --certs, or leave it out");
   if (!options.anonymous_user.empty() && options.certs.empty())
     return wrong("--anonymous-user needs --certs: an open node gives all rights to every client; add --certs, or leave it out");
   if (options.insecure && !options.certs.empty()) return wrong("--insecure and --certs are both given: a node is open or secured; give one of them");
@@ -482,7 +493,7 @@ result<node_options> parse(const settings& given) {
     return std::nullopt;
   });
   read.text("http-advertise", [&](const std::string& value) -> std::optional<std::string> {
-    if (!is_origin(value) && !parse_endpoint(value)) return "is no HOST:PORT, nor one with http:// or https:// before it, such as https://n1.example:4871";
+    if (!is_origin(value) && !parse_endpoint(value)) return "is not HOST:PORT, with or without http:// or https:// in front, such as https://n1.example:4871";
     options.http_advertise = value;
     return std::nullopt;
   });
@@ -492,7 +503,7 @@ result<node_options> parse(const settings& given) {
   read.text("etcd-version", [&](const std::string& value) -> std::optional<std::string> {
     const bool is_release = value.starts_with("3.") && value.size() <= 12 && std::ranges::count(value, '.') == 2 && !value.ends_with('.') &&
                             value.find("..") == std::string::npos && value.find_first_not_of("0123456789.") == std::string::npos;
-    if (!is_release) return "is no release of etcd 3; give three numbers, such as 3.5.24";
+    if (!is_release) return "is not a release of etcd 3; give three numbers, such as 3.5.24";
     options.etcd_version = value;
     return std::nullopt;
   });
@@ -546,7 +557,7 @@ result<node_options> parse(const settings& given) {
   read.choice<bool>("also-plain", options.also_plain, {{"true", true}, {"false", false}});
   read.text("anonymous-user", [&](const std::string& value) -> std::optional<std::string> {
     if (!routing::is_node_name(value) || std::ranges::any_of(value, [](char c) { return c >= 'A' && c <= 'Z'; }))
-      return "is no name of 1 to 64 lower-case letters, digits, '-', '_' or '.'";
+      return "is not a name of 1 to 64 lower-case letters, digits, '-', '_' or '.'";
     if (value == "admin") return "would give all rights to every caller; name another user, and grant it what such callers need";
     options.anonymous_user = value;
     return std::nullopt;

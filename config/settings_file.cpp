@@ -39,7 +39,7 @@ complaint take_quoted(std::string_view written, std::string& value) {
   if (end == std::string_view::npos) return std::string("the quote ") + written.front() + " has no end";
   const auto rest = written.substr(end + 1);
   if (const auto more = trim(rest); !more.empty() && (more.front() != '#' || more.size() == rest.size()))
-    return "after the closing quote stands '" + std::string(more) + "'";
+    return "the closing quote is followed by '" + std::string(more) + "'";
   value = written.substr(1, end - 1);
   return std::nullopt;
 }
@@ -56,10 +56,10 @@ complaint take_value(std::string_view written, std::string& value) {
     }
   for (const std::string_view mark : {" ;", " //", " --"})
     if (written.find(mark) != std::string_view::npos)
-      return "a comment begins with #, not with" + std::string(mark) + "; put the value in quotes to mean it whole";
+      return "a comment begins with #, not with" + std::string(mark) + "; put the value in quotes to keep all of it";
   if (written.ends_with(';') || written.ends_with(','))
     return "the value ends with '" + std::string(1, written.back()) +
-           "'; leave that out, or put the value in quotes to mean it whole";
+           "'; leave that out, or put the value in quotes to keep all of it";
   value = written;
   return std::nullopt;
 }
@@ -69,7 +69,7 @@ complaint take_line(std::string_view text, file_setting& into) {
   if (text.starts_with("//") || text.starts_with("--"))
     return "a comment begins with #, not with " + std::string(text.substr(0, 2));
   const auto equals = text.find('=');
-  if (equals == std::string_view::npos) return "'" + std::string(text) + "' is no 'name = value'";
+  if (equals == std::string_view::npos) return "'" + std::string(text) + "' is not of the form 'name = value'";
   into.name = name_of(text.substr(0, equals));
   into.written = trim(text.substr(equals + 1));
   return take_value(into.written, into.value);

@@ -89,7 +89,7 @@ using kahuna::actors::status_of;
     what = e.what();
   } catch (...) {
   }
-  die(status, "an exception was caught by nothing: " + what);
+  die(status, "an exception was not caught: " + what);
 }
 
 // Of a library: what it had to say is written already.

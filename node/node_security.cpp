@@ -22,7 +22,7 @@ std::optional<error> node_security::open_certificates() {
 
 std::optional<error> node_security::find_wrong(const security::credentials& found) const {
   if (const auto& owner = *found.self(); owner != security::identity{security::owner_kind::node, options_.node_id})
-    return error{errc::invalid_argument, options_.certs + "/tls.crt: is of " + security::text_of(owner) +
+    return error{errc::invalid_argument, options_.certs + "/tls.crt: belongs to " + security::text_of(owner) +
                                              ", but this is node " + options_.node_id + "; give --certs the folder of " +
                                              options_.node_id};
   return has_other_members_ ? found.refused_by_nodes() : std::nullopt;

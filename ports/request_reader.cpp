@@ -74,7 +74,7 @@ class request_reader::parser final : public http::basic_parser<true> {
     if (is_header_done()) return;
     if ((known == http::field::host || known == http::field::content_length || known == http::field::transfer_encoding) &&
         asked_.head.find(text_of(name)))
-      return refuse(400, std::string(text_of(name)) + " is there twice; send it once", ec);
+      return refuse(400, std::string(text_of(name)) + " occurs twice; send it once", ec);
     if (known == http::field::content_length &&
         !std::all_of(value.begin(), value.end(), [](char c) { return c >= '0' && c <= '9'; }))
       return refuse(400, "Content-Length is not a number", ec);

@@ -16,10 +16,11 @@ std::string clock_trouble(const node_clock::wall_state& wall) {
   const auto off = std::to_string(std::chrono::round<std::chrono::seconds>(std::chrono::abs(wall.ahead)).count()) + " s " +
                    (wall.ahead.count() > 0 ? "ahead of" : "behind");
   if (wall.is_outvoted)
-    return "the clock of this machine is " + off + " the cluster's time, and the other machines disagree with it; set it right";
+    return "the clock of this machine is " + off +
+           " the cluster's time, and the other machines disagree with it; correct this clock";
   return "the clock of this machine is " + off +
-         " the cluster's time; set the clocks of all machines right. Time follows them slowly, so that locks last: to have it "
-         "at once, stop all nodes, then start them";
+         " the cluster's time; correct the clocks of all machines. The cluster follows them slowly, so that no lock ends "
+         "early; to apply them at once, stop all nodes, then start them";
 }
 
 std::optional<std::string> clock_monitor::look(instant now) {

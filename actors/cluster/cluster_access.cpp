@@ -96,7 +96,7 @@ std::optional<error> why_out_of_reach(const cluster_state& state, bool is_by_tls
                                         ", which has no certificates yet; restart it with --certs, then retry"};
   if (!is_by_tls && told->second.openness == messages::openness::secured)
     return error{errc::unavailable,
-                 "partition 0 is led by " + name_of(state, leader) + ", which speaks TLS alone; give --certs"};
+                 "partition 0 is led by " + name_of(state, leader) + ", which accepts only TLS; give --certs"};
   return std::nullopt;
 }
 

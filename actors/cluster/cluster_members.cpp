@@ -53,7 +53,7 @@ void cluster_members::spread_map() {
   for (const auto& [peer, link] : wiring_.links) send_map(peer);
   const auto* own = routing::find_member(map_, self_->state.settings.self);
   if (own == nullptr)
-    die(fatal_status::refused, "this node was removed from its cluster, the node stops; its data directory is of no use any more: delete it");
+    die(fatal_status::refused, "this node was removed from its cluster, so it stops; its data directory is of no use any more: delete it");
   keep_links();
   post(self_, wiring_.gateway, map_changed{map_});
   tell_host();

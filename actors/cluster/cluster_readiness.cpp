@@ -83,7 +83,7 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   const auto& said = state.settings.address;
   if (verdict.is_ready && !said.empty() && map.members.size() == 1 &&
       !routing::is_same_endpoint(map.members.front().address, said))
-    verdict = {false, "the cluster's map does not say yet that this node is at " + said};
+    verdict = {false, "the cluster has not yet stored this node's new address, " + said};
   // The stores get the map's level only once the map is on disk.
   const auto level = std::min(map.level, served_level(map, *state.settings.level));
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
@@ -150,7 +150,7 @@ void cluster_readiness::on_unreached(const peer_unreached& news) {
   if (routing::is_outvoted(map, state.settings.self, state.peers.contradicting(), false))
     die(fatal_status::refused,
         "this node's data directory is of a former cluster: " + names_of(map, state.peers.contradicting()) +
-            " know the members by other directories than this one does, and they are a majority; move it away, or "
+            " are a majority, and were formed with other data directories; move this one away, or "
             "delete it, and start the node again");
   const bool is_about_self = messages::is_about_the_refused(news.reason);
   const bool waits_in_vain =

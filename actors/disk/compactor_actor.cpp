@@ -73,7 +73,7 @@ compactor_handle::behavior_type compactor_actor(self_pointer self, std::shared_p
                 // Data in memory must not count as growth.
                 for (const auto& store : {settings.data, settings.log})
                   if (const auto failure = store->flush())
-                    die(status_of(*failure), "the files could not be written out, the node stops: " + failure->message);
+                    die(status_of(*failure), "the files could not be written out, so the node stops: " + failure->message);
                 everything_compacted report{settings.data->file_bytes() + settings.log->file_bytes(), 0};
                 for (const auto& store : {settings.data, settings.log}) merge(self->state, *store, merging::everything);
                 report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();

@@ -19,7 +19,7 @@ void flush(self_pointer self) {
   if (state.waiting.empty()) return;
   const auto waiting = std::exchange(state.waiting, {});
   if (const auto failure = state.data->flush())
-    die(status_of(*failure), "the data could not be flushed, the node stops: " + failure->message);
+    die(status_of(*failure), "the data could not be flushed, so the node stops: " + failure->message);
   for (const auto& partition : waiting) post(self, partition, data_flushed{});
 }
 

@@ -21,7 +21,7 @@ void write(self_pointer self, const log_batch& batch) {
   const auto began = std::chrono::steady_clock::now();
   for (const auto& [partition, written] : batch.writes) state.device->add(partition, written);
   if (const auto failure = state.device->commit())
-    die(status_of(*failure), "the log could not be written, the node stops: " + failure->message);
+    die(status_of(*failure), "the log could not be written, so the node stops: " + failure->message);
   state.metrics->synced(batch.writes.size(), std::chrono::duration_cast<duration>(std::chrono::steady_clock::now() - began));
 }
 
@@ -55,7 +55,7 @@ log_disk_handle::behavior_type log_disk_actor(self_pointer self, std::shared_ptr
         self->state.next->begin();
         if (!asked.met.empty())
           if (const auto failure = self->state.device->remember_members(asked.met))
-            die(status_of(*failure), "members could not be noted, the node stops: " + failure->message);
+            die(status_of(*failure), "the members could not be recorded, so the node stops: " + failure->message);
         std::visit([&](const auto& by) { post(by, members_remembered{asked.connection, asked.attempt}); }, asked.by);
         self->state.device->note_commit();
         write_what_came_meanwhile(self);
@@ -63,7 +63,7 @@ log_disk_handle::behavior_type log_disk_actor(self_pointer self, std::shared_ptr
       [=](const record_replica& record) {
         self->state.next->begin();
         if (const auto failure = self->state.device->record_replica(record.partition, record.is_hosted))
-          die(status_of(*failure), "a replica could not be recorded, the node stops: " + failure->message);
+          die(status_of(*failure), "a replica could not be recorded, so the node stops: " + failure->message);
         post(self, record.by, replica_recorded{record.partition, record.is_hosted});
         self->state.device->note_commit();
         write_what_came_meanwhile(self);

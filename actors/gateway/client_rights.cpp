@@ -36,8 +36,7 @@ std::optional<error> why_out(const access::access_record& record, const peer_ide
   if (known == nullptr && name != access::administrator)
     return out("there is no user " + name + "; an administrator adds it with: user add " + name);
   if (known == nullptr) return std::nullopt;
-  if (known->is_disabled)
-    return out("user " + name + " is disabled; an administrator lets it in again with: user enable " + name);
+  if (known->is_disabled) return out("user " + name + " is disabled; an administrator can enable it with: user enable " + name);
   if (owner.means == login_means::certificate && owner.certificate_since_ms < known->certificates_since_ms)
     return out("this certificate of user " + name + " was revoked; make a new one with: kahuna-cli certs user " + name);
   if (owner.means == login_means::password && !known->has_login_of(owner.since_ms))

@@ -67,7 +67,8 @@ std::optional<error> why_refused(gateway_pointer self, const gateway_connection&
   const auto& identity = client->owner().identity;
   // A user may have the same name.
   if (identity.kind == security::owner_kind::node)
-    return denied("the certificate of " + security::text_of(identity) + " is not for users and rights; use that of user admin");
+    return denied("the certificate of " + security::text_of(identity) +
+                  " may not manage users and rights; use that of user admin");
   if (auto why = client->refusal(access::needs_of(wanted, identity.name))) return why;
   if (client->rights().may(access::need{access::right::admin})) return std::nullopt;
   return access::why_no_login(wanted, *self->state.access->record);
@@ -304,7 +305,7 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
   if (refusal)
     note_order(self, connection, audit_kind::denial, words.what, refusal->message);
   else if (may_lose_rules)
-    refusal = error{errc::unavailable, "no prefix can have a rule of history yet; upgrade all nodes first, or retry"};
+    refusal = error{errc::unavailable, "history rules for prefixes are not available yet; upgrade all nodes first, or retry"};
   else
     return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
   self->state.connections->send(connection, frame_kind::membership_reply,

@@ -68,8 +68,8 @@ void gateway_connections::open(caf::io::connection_handle handle, bool is_stoppi
     messages::broker_stream stream(owner_, handle, messages::handshake_frame_bytes_max);
     stream.append(
         messages::frame_kind::refusal,
-        messages::refusal{{errc::unavailable, "this node takes no more connections now, and has " + std::to_string(sockets) +
-                                                  "; close some, or raise its limit of open files"},
+        messages::refusal{{errc::unavailable, "this node accepts no more connections, because it has " +
+                                                  std::to_string(sockets) + "; close some, or raise its limit of open files"},
                           false});
     stream.flush();
     messages::cut_off(owner_, handle);

@@ -232,7 +232,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
     // A new cluster gets its level from the first leader of partition 0.
     if (state.routes.leaders().front().leader == no_node)
       return answer(self, token,
-                    error{errc::unavailable, "partition 0 has no leader now; see that a majority of the nodes runs"});
+                    error{errc::unavailable, "partition 0 has no leader now; check that a majority of the nodes is running"});
     if (lacks_first_map(state.settings.map, *state.settings.level))
       return answer(self, token, error{errc::unavailable, "the cluster is still being formed; retry"});
     return answer(self, token, kv::unknown_to("some of the cluster's nodes"));

@@ -40,7 +40,7 @@ void tell_hosted(self_pointer self) {
 void clear(self_pointer self, partition_id partition) {
   auto& data = *self->state.settings.data;
   if (const auto failure = persistence::data_store::clear(data, partition))
-    die(actors::status_of(*failure), "the data could not be written, the node stops: " + failure->message);
+    die(actors::status_of(*failure), "the data could not be written, so the node stops: " + failure->message);
 }
 
 void note(self_pointer self, const char* what, partition_id partition) {
@@ -62,7 +62,7 @@ void watch(self_pointer self, partition_id partition) {
 void begin_to_make(self_pointer self, const std::vector<partition_id>& made) {
   for (const auto partition : made) clear(self, partition);
   if (const auto failure = self->state.settings.data->flush())
-    die(actors::status_of(*failure), "the data could not be flushed, the node stops: " + failure->message);
+    die(actors::status_of(*failure), "the data could not be flushed, so the node stops: " + failure->message);
   self->state.being_made += made.size();
   for (const auto partition : made) record(self, partition, true);
 }

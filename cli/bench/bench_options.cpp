@@ -91,7 +91,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
     const auto& value = given[name].as<std::string>();
     const auto parsed = parse_whole<std::uint64_t>(value);
     if (!parsed || *parsed < least || *parsed > most) {
-      failure = wrong("--" + std::string(name) + ": '" + value + "' is no whole number from " + std::to_string(least) + " to " +
+      failure = wrong("--" + std::string(name) + ": '" + value + "' is not a whole number from " + std::to_string(least) + " to " +
                       std::to_string(most));
       return;
     }
@@ -105,7 +105,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
         into = meaning;
         return;
       }
-    failure = wrong("--" + std::string(name) + ": '" + value + "' is none of its values; see --help");
+    failure = wrong("--" + std::string(name) + ": '" + value + "' is not one of its values; see --help");
   };
   using namespace std::string_literals;
   if (given.contains("certs")) options.certs = given["certs"].as<std::string>();
@@ -149,7 +149,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   if (given.contains("pids"))
     for (const auto& word : split(given["pids"].as<std::string>())) {
       const auto pid = parse_whole<std::uint64_t>(word);
-      if (!pid || *pid == 0 || *pid > 1u << 30) return wrong("--pids: '" + word + "' is no process id");
+      if (!pid || *pid == 0 || *pid > 1u << 30) return wrong("--pids: '" + word + "' is not a process id");
       options.pids.push_back(static_cast<int>(*pid));
     }
   if (failure) return *failure;
@@ -159,7 +159,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
     return wrong("--expires: a session's TTL is " + std::to_string(kv::session_ttl_ms_min) + " to " + std::to_string(kv::session_ttl_ms_max) + " ms");
   const bool has_single_keys = options.workload == workload::set || options.workload == workload::get || options.workload == workload::mixed ||
                                options.workload == workload::cas;
-  if (!options.history.empty() && !has_single_keys) return wrong("--history: only set, get, mixed and cas have one");
+  if (!options.history.empty() && !has_single_keys) return wrong("--history works only with the workloads set, get, mixed and cas");
   options.duration = std::chrono::seconds(seconds);
   options.warmup = std::chrono::seconds(warmup);
   return outcome(std::move(options));

@@ -25,7 +25,7 @@ constexpr std::size_t read_at_once = 256 << 10;
 error unreadable(const std::string& path) {
   const int code = errno;
   return {errc::invalid_argument,
-          escape_text(path) + " can't be read: " + std::strerror(code) + "; see that it is a file which this user may read"};
+          escape_text(path) + " can't be read: " + std::strerror(code) + "; check that it is a file which this user may read"};
 }
 
 // Adds the file's name to an error of its reader, which does not know it.

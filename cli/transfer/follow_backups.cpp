@@ -151,7 +151,7 @@ class backup_follower {
 
   transfer_report run() {
     if (!is_folder(folder_))
-      return {escape_text(folder_) + " is no folder; follow needs the folder that \"backup\" writes to", false};
+      return {escape_text(folder_) + " is not a folder; follow needs the folder that \"backup\" writes to", false};
     const auto modes = set_mode(connection_, {});
     if (!modes) return ended_by(modes.error());
     if (is_promotion_unfinished(*modes)) return promote();

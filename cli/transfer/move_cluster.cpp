@@ -40,7 +40,7 @@ class connected_means final : public move_means {
 
   void require_folder() override {
     if (!is_folder(saving_.place))
-      throw move_failure{escape_text(saving_.place) + " is no folder; name the one that \"backup\" writes to"};
+      throw move_failure{escape_text(saving_.place) + " is not a folder; name the one that \"backup\" writes to"};
   }
 
   backup::archived_file save_backup() override {

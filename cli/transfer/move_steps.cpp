@@ -173,7 +173,7 @@ class cluster_mover {
       throw move_failure{order_.to +
                          " has been opened by another command, and may be serving without the last writes; stop it first"};
     if (!state.is_standby)
-      throw move_failure{order_.to + " is no standby; name a cluster that \"restore FOLDER follow\" keeps current"};
+      throw move_failure{order_.to + " is not a standby; name a cluster that \"restore FOLDER follow\" keeps current"};
     return state;
   }
 
@@ -184,7 +184,7 @@ class cluster_mover {
       const auto what = awaited();
       if (what.empty()) return;
       const auto waited = first_.now() - began;
-      if (waited >= wait_) throw move_failure{"has waited in vain for " + what + "; find the cause, or allow a longer wait"};
+      if (waited >= wait_) throw move_failure{"gave up waiting for " + what + "; find the cause, or allow a longer wait"};
       if (waited >= quiet_wait_max && std::exchange(told, what) != what) means_.say("waits for " + what);
     }
   }

@@ -80,7 +80,7 @@ bool change_requests::may_be_taken(const change& one) {
 bool change_requests::is_refused(const change& one) { return one.refusal && (one.at.empty() || !changes_anything(one.asked)); }
 
 void change_requests::refuse(const change& one, const error& why) {
-  one.done(may_be_taken(one) ? error{errc::timeout, "the change may have been taken before this: " + why.message} : why);
+  one.done(may_be_taken(one) ? error{errc::timeout, "the change may already have been accepted: " + why.message} : why);
 }
 
 void change_requests::end(std::vector<change> late) {
@@ -88,9 +88,10 @@ void change_requests::end(std::vector<change> late) {
     if (one.refusal)
       refuse(one, *one.refusal);
     else if (one.sent_at == instant{})
-      one.done(error{errc::unavailable, "no node could be asked in time"});
+      one.done(error{errc::unavailable, "no node could be reached in time"});
     else if (may_be_taken(one))
-      one.done(error{errc::timeout, "partition 0 did not answer in time; it may have taken the change: ask for it again"});
+      one.done(error{errc::timeout,
+                     "partition 0 did not answer in time; the change may have been accepted, so repeat it to be sure"});
     else
       one.done(error{errc::unavailable, "no leader of partition 0 answered in time; see kahuna-cli status, then retry"});
   }

@@ -355,7 +355,7 @@ void client_core::take_map(const routing::partition_map& map, instant now) {
     const auto* gone = routing::find_member(former_map, slots_[number].node);
     if (slots_[number].is_endpoint && (gone == nullptr || gone->address != slots_[number].address))
       add_slot(slots_[number].address, now).is_endpoint = true;
-    give_up_slot(number, {errc::unavailable, slots_[number].address + " is no member of the cluster any more"}, now);
+    give_up_slot(number, {errc::unavailable, slots_[number].address + " is no longer a member of the cluster"}, now);
   }
   learn_members(now);
   if (map.move.is_decided != former_map.move.is_decided) update_scouts(now);

@@ -79,13 +79,13 @@ std::optional<error> watch_core::find_wrong() const {
   if (query_.with_state) return wrong("a watch begins with the state or after a position; leave one of them out");
   const auto terms = query_.after->terms.size();
   if (terms != 0 && terms != parts_.size())
-    return wrong("the position has " + std::to_string(terms) + " leaders and is another watch's; this one has " +
+    return wrong("the position has " + std::to_string(terms) + " leaders, so it belongs to another watch; this one has " +
                  std::to_string(parts_.size()));
   const auto stamps = query_.after->stamps.size();
   if (stamps == 0)
     return wrong("the position is empty: it was taken before the whole state was reported; begin again with the state");
   if (stamps == 1 || stamps == parts_.size()) return std::nullopt;
-  return wrong("the position has " + std::to_string(stamps) + " stamps and is another watch's; this one has " +
+  return wrong("the position has " + std::to_string(stamps) + " stamps, so it belongs to another watch; this one has " +
                std::to_string(parts_.size()));
 }
 

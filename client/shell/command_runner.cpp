@@ -211,7 +211,7 @@ void command_runner::start_list(kv::list_command what, client::transaction* open
                                .before = what.before, .is_reversed = what.is_reversed};
   if (open != nullptr && !(is_of_moment && what.is_scan)) {
     if (what.is_scan && open->is_open())
-      return done(error{errc::invalid_argument, "a scan is no consistent read, so a transaction can't have it; read buckets instead"});
+      return done(error{errc::invalid_argument, "a transaction can't scan, because a scan is not a consistent read; use get by bucket instead"});
     return open->submit_list(what.prefix_or_bucket, options, listed);
   }
   if (what.content != kv::list_content::entries) return start_names(connection_, what, std::move(done), context_.meter);

@@ -91,7 +91,7 @@ result<timestamp> promote_standby(const mode_channel& connection, std::chrono::m
   const auto& standby = modes->front().standby;
   if (!standby.is_standby)
     return error{errc::invalid_argument,
-                 "this cluster is no standby; connect to one that \"restore FOLDER follow\" keeps current"};
+                 "this cluster is not a standby; connect to one that \"restore FOLDER follow\" keeps current"};
   if (is_anyway || is_promotion_unfinished(*modes)) {
     // A follower that is at work is not disturbed.
     if (!standby.is_complete()) return written_in_part(standby);

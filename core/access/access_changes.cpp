@@ -108,7 +108,7 @@ struct change {
   result<user*> existing_user(const std::string& name) {
     if (auto* found = find_in(record.users, name)) return found;
     if (find_role(record, name) != nullptr) return wrong_command(name + " is a role: name a user");
-    return wrong_command("there is no user " + word_of(name) + ": see \"user list\", or add one by \"user add NAME\"");
+    return wrong_command("there is no user " + word_of(name) + ": see \"user list\", or add one with \"user add NAME\"");
   }
 
   // `name`: a user or a role.
@@ -116,7 +116,7 @@ struct change {
     if (name == administrator) return wrong_command("admin always has all rights: there is nothing to grant or to revoke");
     if (auto* found = find_in(record.users, name)) return &found->grants;
     if (auto* found = find_in(record.roles, name)) return &found->grants;
-    return wrong_command("there is no user or role " + word_of(name) + ": add one by \"user add NAME\" or \"role add NAME\"");
+    return wrong_command("there is no user or role " + word_of(name) + ": add one with \"user add NAME\" or \"role add NAME\"");
   }
 
   refusal operator()(const add_user& what) {
@@ -197,7 +197,7 @@ struct change {
     auto& changed = **found;
     if (since_ms_of(&changed, what.login)) return std::nullopt;
     if (changed.old_secret)
-      return wrong_command(what.name + " has two secrets already: end the unused one by \"user revoke-secret " + what.name +
+      return wrong_command(what.name + " has two secrets already: end the unused one with \"user revoke-secret " + what.name +
                            " old\" or \"user revoke-secret " + what.name + " new\"");
     if (!can_coexist(changed.login, what.login))
       return wrong_command("the secret of " + what.name + " was replaced meanwhile: repeat the command");
@@ -265,7 +265,7 @@ struct change {
 
   refusal operator()(const remove_role& what) {
     if (what.name == administrator || find_user(record, what.name) != nullptr)
-      return wrong_command(what.name + " is a user: remove it by \"user remove " + what.name + '"');
+      return wrong_command(what.name + " is a user: remove it with \"user remove " + what.name + '"');
     if (find_role(record, what.name) == nullptr) return std::nullopt;
     record.roles.erase(place_of(record.roles, what.name));
     for (auto& u : record.users) erase_sorted(u.roles, what.name);
@@ -275,7 +275,7 @@ struct change {
   refusal operator()(const give_role& what) {
     if (what.to == administrator) return wrong_command("admin always has all rights, and needs no role");
     if (find_role(record, what.role) == nullptr)
-      return wrong_command("there is no role " + word_of(what.role) + ": add it by \"role add NAME\"");
+      return wrong_command("there is no role " + word_of(what.role) + ": add it with \"role add NAME\"");
     const auto found = existing_user(what.to);
     if (!found) return found.error();
     insert_sorted((*found)->roles, what.role);
@@ -426,7 +426,7 @@ result<access_record> apply(const access_record& record, const access_command& c
   if (!std::holds_alternative<revoke_certificates>(command) && bytes > record_bytes_max - bytes_kept_free &&
       bytes > encoded_bytes_bound(record))
     return wrong_command(
-        "all users, roles and rights together take at most 1 MiB, and this would be more: remove some, or give many users one "
+        "users, roles and rights would exceed their limit of 1 MiB: remove some, or give many users one "
         "role");
   ++later.version;
   return later;

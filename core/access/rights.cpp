@@ -149,8 +149,8 @@ error refusal_of(std::string_view user, const need& wanted) {
   if (is_reserved(wanted))
     return denied("names that start with " + std::string(routing::reserved_prefix) + " are the cluster's own; use another one");
   const std::string name(user);
-  return denied(name + " may not " + deed_of(wanted) + ": an administrator allows it by \"grant " + text_of(grant_for(wanted)) +
-                " to " + name + '"');
+  return denied(name + " may not " + deed_of(wanted) + ": an administrator can allow it with \"grant " +
+                text_of(grant_for(wanted)) + " to " + name + '"');
 }
 
 struct rights::contents {
@@ -192,12 +192,12 @@ rights rights::of(const access_record& record, std::string_view name) {
   if (name == administrator) {
     for (const auto what : {right::read, right::write, right::observe, right::operate, right::admin}) found->add({what});
   } else if (user == nullptr) {
-    found->why_none = "there is no user " + word_of(name) + ": an administrator adds one by \"user add NAME\"";
+    found->why_none = "there is no user " + word_of(name) + ": an administrator can add one with \"user add NAME\"";
   } else {
     found->lost_at_ms = user->lost_at_ms;
     if (user->is_disabled) {
       found->why_none =
-          "user " + user->name + " is disabled: an administrator changes that by \"user enable " + user->name + '"';
+          "user " + user->name + " is disabled: an administrator can enable it with \"user enable " + user->name + '"';
     } else {
       for (const auto& given : user->grants) found->add(given);
       for (const auto& name_of_role : user->roles)

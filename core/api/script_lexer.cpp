@@ -280,7 +280,7 @@ script_token script_lexer::take_operator() {
     case '-': return one(kind::minus);
     case '*': return one(kind::times);
     case '%': return one(kind::remainder);
-    case '/': return second == '/' || second == '*' ? refuse(offset_, "this is no comment; begin a comment with #") : one(kind::divide);
+    case '/': return second == '/' || second == '*' ? refuse(offset_, "this is not a comment; begin a comment with #") : one(kind::divide);
     case '=': return second == '=' ? two(kind::equal) : one(kind::assign);
     case '!': return second == '=' ? two(kind::unequal) : one(kind::not_word);
     case '<': return second == '=' ? two(kind::less_or_equal) : second == '>' ? two(kind::unequal) : one(kind::less);

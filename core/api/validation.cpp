@@ -171,8 +171,8 @@ struct validator {
     return std::nullopt;
   }
   std::optional<error> operator()(const attach_request& r) const {
-    if (r.space == durability::ephemeral) return invalid("an ephemeral key can't hang on a session; give it an expiry, or make it persistent");
-    if (r.lifetime_ms() != 0) return invalid("a key that hangs on a session has no expiry of its own; give one of the two");
+    if (r.space == durability::ephemeral) return invalid("an ephemeral key can't belong to a session; give it an expiry, or make it persistent");
+    if (r.lifetime_ms() != 0) return invalid("a key that belongs to a session has no expiry of its own; give one of the two");
     if (r.restored) return invalid("a key of a session can't be restored; its program sets it again");
     if (auto e = (*this)(static_cast<const set_request&>(r))) return e;
     return validate_session(r.session);
@@ -204,7 +204,7 @@ struct validator {
   }
   std::optional<error> operator()(const relock_request& r) const {
     if (auto e = validate_lock(r.key)) return e;
-    if (r.expires_ms == 0) return invalid("a lock is held on for a time; give 1 ms or more, or unlock it");
+    if (r.expires_ms == 0) return invalid("a lock can be extended only by 1 ms or more; to end it, unlock it");
     return validate_expiry(r.expires_ms);
   }
   std::optional<error> operator()(const holders_request& r) const { return validate_lock(r.key); }
@@ -331,7 +331,7 @@ std::optional<error> validate_in_etcd(const operation& op) {
                       std::is_same_v<request_type, attach_request>)
           return invalid("keys of etcd's clients have no " + std::string(request_type::row.name) + std::string(other));
         if constexpr (requires { r.lifetime_ms(); })
-          if (r.lifetime_ms() != 0) return invalid("keys of etcd's clients expire with leases alone; set the key without an expiry");
+          if (r.lifetime_ms() != 0) return invalid("keys of etcd's clients expire only with leases; set the key without an expiry");
         return std::nullopt;
       },
       op);

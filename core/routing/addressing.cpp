@@ -49,7 +49,7 @@ result<endpoint> parse_endpoint(std::string_view text) {
 }
 
 std::string why_no_endpoint(std::string_view text) {
-  const std::string wrong = "is no HOST:PORT";
+  const std::string wrong = "is not of the form HOST:PORT";
   if (const auto scheme = text.find("://"); scheme != std::string_view::npos && is_made_of(text.substr(0, scheme), "+"))
     return wrong + "; leave out " + in_quotes(text.substr(0, scheme + 3));
   const auto colon = text.rfind(':');

@@ -27,7 +27,7 @@ inline constexpr std::size_t host_bytes_max = 253;  // the limit of DNS names
 // invalid_argument, with an example.
 result<endpoint> parse_endpoint(std::string_view text);
 
-// The same message without the text: "is no HOST:PORT, …". Requires a text that is refused.
+// The same message without the text: "is not of the form …". Requires a text that is refused.
 std::string why_no_endpoint(std::string_view text);
 
 // Resolves no names.

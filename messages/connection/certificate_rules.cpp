@@ -13,7 +13,7 @@ refusal denied(std::string message) { return {{errc::permission_denied, std::mov
 // It may have just been added again, which this node will learn soon.
 refusal refusal_of_removed(const security::identity& owner) {
   return {{errc::permission_denied, owner.name + " was removed from this cluster; add it again with kahuna-cli: cluster add " +
-                                        owner.name + "=HOST:PORT; under another name where its key may be in others' hands"},
+                                        owner.name + "=HOST:PORT; if its key may have been stolen, use another name"},
           false};
 }
 
@@ -31,7 +31,7 @@ std::optional<refusal> check_owner(const security::identity& owner, const hello&
   if (may_be(owner, said.node, map)) return std::nullopt;
   const auto* member = routing::find_member(map, said.node);
   if (member == nullptr && is_removed(owner, map)) return refusal_of_removed(owner);
-  return denied("the certificate of " + security::text_of(owner) + " can't stand for node " +
+  return denied("the certificate of " + security::text_of(owner) + " is not valid for node " +
                 (member != nullptr ? member->name : std::to_string(said.node.value)) + "; give each node its own with --certs");
 }
 

@@ -49,7 +49,7 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
                                                       "; start the release that the other nodes run");
   // One that is not known yet is newer than what is known here: it will tell.
   if (received.node == node.self)
-    return final_refusal(errc::permission_denied, "node " + std::to_string(received.node.value) + " is no other member of this cluster: the address leads back to it");
+    return final_refusal(errc::permission_denied, "node " + std::to_string(received.node.value) + " has reached itself; the address of another member leads back to it");
   if (received.node == no_node)
     return final_refusal(errc::permission_denied, "node " + std::to_string(received.node.value) + " is no other member of this cluster");
   if (received.zone.size() > zone_bytes_max) return final_refusal(errc::invalid_argument, "a zone's name is longer than 64 bytes");
@@ -81,9 +81,9 @@ bool is_about_the_refused(std::string_view reason) {
 std::optional<std::string> check_welcome(const welcome& received) {
   if (received.version < protocol_version_min || received.version > protocol_version_max)
     return "speaks version " + std::to_string(received.version) + " of the protocol, which was not offered";
-  if (!routing::is_well_formed(received.map)) return "sent a partition map that is none";
+  if (!routing::is_well_formed(received.map)) return "sent an invalid partition map";
   if (routing::find_member(received.map, received.node) == nullptr) return "is not in the partition map that it sent";
-  if (!routing::is_well_formed(received.known)) return "sent a list of members that is none";
+  if (!routing::is_well_formed(received.known)) return "sent an invalid list of members";
   return std::nullopt;
 }
 

@@ -67,7 +67,7 @@ result<std::vector<listener>> listen_on(const std::string& host, std::uint16_t p
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* found = nullptr;
   if (const int failure = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found); failure != 0)
-    return error{errc::invalid_argument, "the name " + host + " stands for no address (" + ::gai_strerror(failure) +
+    return error{errc::invalid_argument, "the name " + host + " does not resolve to an address (" + ::gai_strerror(failure) +
                                              "); give an address of this machine"};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses(found, ::freeaddrinfo);
 

@@ -259,7 +259,7 @@ std::optional<std::string> outbound_connection::take_frame(const frame& received
     if (received.kind == frame_kind::introduction) {
       const auto told = decode<introduction>(received.body);
       if (!told) return told.error().message;
-      if (!welcomed_ || is_let_in_ || !routing::is_well_formed(told->known)) return "sent an introduction that is none";
+      if (!welcomed_ || is_let_in_ || !routing::is_well_formed(told->known)) return "sent an invalid introduction";
       is_let_in_ = true;
       meet(told->known);
       return std::nullopt;
@@ -374,7 +374,7 @@ void outbound_connection::take_end() {
   const bool was_open = phase_ == phase::open;
   // That is how a node without certificates answers what it does not understand.
   if (phase_ == phase::securing)
-    take_failure({errc::unavailable, "closed the connection, perhaps because it does not speak TLS; a node does where it is started with --certs"});
+    take_failure({errc::unavailable, "closed the connection, perhaps because it does not speak TLS; a node needs --certs for that"});
   else
     lose({errc::unavailable, address() + (was_open ? ": the connection broke" : ": closed the connection")}, false);
 }

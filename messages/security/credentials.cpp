@@ -52,7 +52,7 @@ struct credentials::contents {
     };
     if (!owner) return refuse(owner.error().message);
     if (must_be_node && owner->kind != owner_kind::node)
-      return refuse("the certificate is of " + text_of(*owner) + ", but only a node may answer");
+      return refuse("the certificate belongs to " + text_of(*owner) + ", but only a node may answer");
     return verify(look, *certificate, *owner);
   }
 

@@ -61,7 +61,7 @@ std::optional<error> tls_channel::follow_records(std::string_view received) {
     const auto byte = static_cast<unsigned char>(received.front());
     received.remove_prefix(1);
     if (header_bytes_ == 0 && (byte < first_kind || byte > last_kind))
-      return broken("the other side does not speak TLS; a node does where it is started with --certs");
+      return broken("the other side does not speak TLS; a node needs --certs for that");
     if (++header_bytes_ == header_size - 1) missing_bytes_ = std::size_t{byte} << 8;
     if (header_bytes_ == header_size) {
       missing_bytes_ += byte;

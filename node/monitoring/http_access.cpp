@@ -90,9 +90,8 @@ http_verdict judge_observer(const known_users& known, const http_principal& aske
   if (!authorization.empty()) return judge_secret(known, authorization);
   if (asker.certificate) return judge_certificate(known, *asker.certificate, is_member);
   if (!asker.distrust.empty()) return unknown({}, asker.distrust);
-  return unknown({},
-                 "this needs a user with the right observe: by Authorization: Basic NAME:SECRET, or where https is spoken by a "
-                 "certificate");
+  return unknown(
+      {}, "this needs a user with the right observe; send Authorization: Basic NAME:SECRET, or a certificate over https");
 }
 
 }  // namespace kahuna::node

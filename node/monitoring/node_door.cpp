@@ -77,7 +77,7 @@ struct probe {
   bool is_of_haproxy = false;
 };
 
-reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not say in time where it stands\"}\n"}; }
+reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not report its state in time\"}\n"}; }
 
 void tell(ports::exchange& asking, reply what) {
   ports::fields head{{"Content-Type", std::string(what.type)}, {"Connection", "close"}};

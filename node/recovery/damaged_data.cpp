@@ -62,7 +62,7 @@ std::set<node_id> ready_nodes(const std::vector<messages::node_condition>& condi
 
 std::string note_damage(const config::node_options& options, const std::string& damage, std::uint64_t found_ms) {
   const auto own = identity_in(options.data_dir);
-  if (!own) return "its data directory does not say whose it is";
+  if (!own) return "its data directory does not name its node";
   if (addresses_of_others(*own).empty()) return "no other node has its data; restore a backup into a new cluster";
   auto note = persistence::data_directory::inspect_rejoin(options.data_dir);
   const auto now_ms = unix_now_ms();
@@ -133,7 +133,7 @@ void begin_anew(std::string setting) {
   ::close_range(STDERR_FILENO + 1, std::numeric_limits<unsigned>::max(), CLOSE_RANGE_CLOEXEC);
   ::execve(program.c_str(), arguments.data(), environment.data());
   actors::die(actors::fatal_status::failed,
-              "the node can't begin anew: " + std::string(std::strerror(errno)) + "; start it again");
+              "the node can't restart itself: " + std::string(std::strerror(errno)) + "; start it again");
 }
 
 error begin_anew_if_damaged(const config::node_options& options, error e) {

@@ -53,7 +53,7 @@ result<admission> ask(const std::string& address, routing::join_cluster wanted, 
       if (!known) return error{errc::unavailable, address + ": " + known.error().message};
       const auto system = std::find_if(known->partitions.begin(), known->partitions.end(), [](const auto& entry) { return entry.partition == partition_id{0}; });
       const auto* member = system != known->partitions.end() ? routing::find_member(*map, system->leader) : nullptr;
-      if (member == nullptr) return error{errc::unavailable, "partition 0 of the cluster has no leader now, so nobody can join it; see that a majority of its nodes runs"};
+      if (member == nullptr) return error{errc::unavailable, "partition 0 of the cluster has no leader now, so nobody can join it; check that a majority of its nodes is running"};
       if (member->id != here) {
         leader = member->address;
         return error{errc::not_leader, address + " does not lead partition 0"};
@@ -74,7 +74,7 @@ result<admission> ask(const std::string& address, routing::join_cluster wanted, 
       if (!reply) return error{errc::unavailable, address + ": " + reply.error().message};
       if (reply->refusal) return *reply->refusal;
       if (!routing::is_well_formed(reply->map) || routing::find_member(reply->map, reply->node) == nullptr)
-        return error{errc::unavailable, address + " answered with a partition map that is none"};
+        return error{errc::unavailable, address + " answered with an invalid partition map"};
       return admission{std::move(*reply), std::move(met)};
     }
   }

@@ -349,8 +349,8 @@ CAF_TEST(a leader that the client can not reach is named while a cluster is bein
   condition.openness = messages::openness::secured;
   post(nodes[at].cluster, condition_heard{condition});
   CAF_CHECK(refusal(at).starts_with("not_leader: "));
-  CAF_CHECK(refusal(at, "").starts_with(words + ", which speaks TLS alone"));
-  CAF_CHECK(refusal_of_member(at, "").starts_with(words + ", which speaks TLS alone"));
+  CAF_CHECK(refusal(at, "").starts_with(words + ", which accepts only TLS"));
+  CAF_CHECK(refusal_of_member(at, "").starts_with(words + ", which accepts only TLS"));
 }
 
 CAF_TEST(only the newest revision of the access record is kept) {

@@ -110,7 +110,7 @@ def a_move_is_cancelled_and_repeated() -> None:
     def refused(command: str) -> str:
         return bash(f"! {command}")
 
-    assert "is no standby" in refused(move.replace(f"to {new}", f"to {old}"))
+    assert "is not a standby" in refused(move.replace(f"to {new}", f"to {old}"))
     token = json.loads(bash(cli(old, "--format json lock long ex 1h")))["token"]
     assert "the lock long is held until" in refused(move)
     Background("move", f"{move} wait 2h").says("waits for the lock long").kill()

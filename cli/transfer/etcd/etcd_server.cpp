@@ -88,7 +88,7 @@ result<etcd_server::state> etcd_server::present() {
       ask<etcd::range_response>("KV/Range", etcd::range_request{.key = every_key, .range_end = every_key, .count_only = true});
   if (!counted) return counted.error();
   if (!counted->header)
-    return error{errc::invalid_argument, address_.authority + " tells no revision; name a server of etcd 3"};
+    return error{errc::invalid_argument, address_.authority + " reports no revision; name a server of etcd 3"};
   return state{counted->header->revision, counted->count};
 }
 

@@ -155,7 +155,7 @@ class line_parser {
     draft_.key.reset();
     while (in_.is_text() && !is_option_here()) {
       if (in_.here().kind == token_kind::word && is_doubtful_key(in_.here().text))
-        return in_.fail_expecting(expected_here(), "; a key of that name stands first, or in quotes");
+        return in_.fail_expecting(expected_here(), "; to use it as a key, put it first, or in quotes");
       if (!in_.take_text("a key", several.keys.emplace_back())) return false;
     }
     command = std::move(several);
@@ -220,7 +220,7 @@ class line_parser {
   bool check_option(const command_option& option, std::size_t column) {
     const std::string name(name_of(option));
     // Each of the keys would need its own.
-    if (has_more_keys_ && !is_for_more_keys(option)) return in_.fail(column, name + " goes with one key; name one at a time");
+    if (has_more_keys_ && !is_for_more_keys(option)) return in_.fail(column, name + " works with only one key; name one at a time");
     for (const auto* other : given_) {
       if (other == &option) return in_.fail(column, name + " is given twice");
       const bool is_excluded = std::find(option.excludes.begin(), option.excludes.end(), other->words) != option.excludes.end();

@@ -82,9 +82,9 @@ void put_user_with_uses(json::value& object, const access_answer& a, const acces
 }
 
 std::string users_table(const access::access_record& record, bool is_coloured) {
-  std::vector<std::vector<cell>> rows{heading({"user", "comes in by", "roles", "rights"})};
+  std::vector<std::vector<cell>> rows{heading({"user", "logs in by", "roles", "rights"})};
   const bool has_limits = std::ranges::any_of(record.users, [](const auto& user) { return !user.limits.is_none(); });
-  if (has_limits) rows.front() = heading({"user", "comes in by", "roles", "rights", "limit"});
+  if (has_limits) rows.front() = heading({"user", "logs in by", "roles", "rights", "limit"});
   for (const auto& user : json::users_of(record)) {
     rows.push_back({{user.name},
                     user.is_disabled ? cell{"disabled", tone::warning} : cell{means_of(user)},
@@ -163,8 +163,8 @@ std::string warning_of(const access_answer& a) {
   const auto* user = access::find_user(a.record, a.order.name);
   if (user == nullptr || !user->login) return {};
   const auto means = std::string(json::login_of(*user));
-  return a.order.name + " still comes in by " + means + ": \"user " + means + ' ' + a.order.name +
-         "\" sets another, \"user password " + a.order.name + " off\" ends that";
+  return a.order.name + " can still log in with a " + means + "; \"user " + means + ' ' + a.order.name +
+         "\" replaces it, and \"user password " + a.order.name + " off\" removes it";
 }
 
 std::string rights_left(const access_answer& a) {
@@ -206,8 +206,8 @@ std::string openness_warning_of(const access_answer& a) {
   const bool lets_in = std::holds_alternative<access::add_user>(what) || std::holds_alternative<access::give_rights>(what) ||
                        std::holds_alternative<access::give_role>(what);
   if (!a.self.empty() || !lets_in) return {};
-  return "this cluster is open: whoever reaches it can do the same, and that still holds once it is secured; look "
-         "through user list then";
+  return "this cluster is open, so anyone who reaches it can add users and rights, which stay once it is secured; "
+         "check user list at that time";
 }
 
 std::string access_table(const access_answer& a, bool is_coloured) {
@@ -247,7 +247,7 @@ std::string access_closing(const access_answer& a) {
       if (a.order.name.empty())
         return "nobody: the connection has no certificate and no login, so an open cluster allows everything";
       const auto user = user_of(a);
-      auto text = user.name + " comes in by " + means_of(user);
+      auto text = user.name + " logs in by " + means_of(user);
       if (!user.roles.empty()) text += ", has the role" + std::string(user.roles.size() == 1 ? " " : "s ") + joined(user.roles);
       if (!user.limits.is_none()) text += ", is limited to " + access::text_of(user.limits);
       if (user.is_disabled) text += ", is disabled";
@@ -268,7 +268,7 @@ std::string access_closing(const access_answer& a) {
 std::string_view advice_for(errc code) {
   if (code == errc::permission_denied) return "whoami shows what you may do";
   if (code == errc::unauthenticated)
-    return "log in by --user NAME, or by a certificate in the folder of --certs; an administrator can make either";
+    return "log in with --user NAME, or with a certificate in the folder of --certs; an administrator can create either";
   return {};
 }
 

@@ -56,7 +56,7 @@ std::string standby_of(const client::cluster_overview& overview) {
   if (standby.reached == timestamp{}) return "its first restore has not finished; if that was interrupted, run it again";
   if (!is_working_standby(overview)) return "its promotion has not finished; run \"cluster promote\" again";
   return "as of " + date_of(unix_ms(standby.reached)) + ", " + format_duration(overview.standby_lag_ms) + " behind" +
-         (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
+         (standby.is_complete() ? "" : "; a later backup is partly restored") + (standby.is_promotion_wanted ? "; its promotion was requested" : "");
 }
 
 // The Unix time since which all partitions were verified; 0: some never were.
@@ -328,7 +328,7 @@ std::optional<admission> admission_of(const client::cluster_overview& overview) 
   if (!open.empty())
     return admission{tone::warning, "open", "open: whoever reaches " + joined(open) + " may read and change everything"};
   if (!also_plain.empty())
-    return admission{tone::warning, "also plain", "also plain: who speaks no TLS to " + joined(also_plain) + " may do everything"};
+    return admission{tone::warning, "also plain", "also plain: anyone who connects without TLS to " + joined(also_plain) + " may do everything"};
   if (!secured.empty()) return admission{tone::plain, "secured", "secured"};
   return std::nullopt;
 }
@@ -400,7 +400,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
 std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, std::uint32_t replication_factor,
                            bool is_coloured) {
   const auto shown = [](const std::optional<std::uint64_t>& limit, const auto& text_of) -> cell {
-    if (!limit) return {"not set: each node goes by its own option", tone::faint};
+    if (!limit) return {"not set: each node uses its own option", tone::faint};
     return {*limit == 0 ? "off" : text_of(*limit)};
   };
   std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, routing::format_exact_time)},
@@ -528,16 +528,16 @@ std::string note_on_addition(const client::cluster_overview& overview) {
   std::string zone = zones_of(overview).empty() || std::ranges::none_of(overview.members, is_joining) ? "" : "the members have zones, so start the node with --zone";
   if (factor == 0 || members <= factor) return zone;
   const auto survived = (factor - 1) / 2;
-  auto text = zone + (zone.empty() ? "" : "; ") + "the data is spread, which adds capacity; each partition keeps " + counted(factor, "replica") + ", so " +
+  auto text = zone + (zone.empty() ? "" : "\n") + "the data will be spread, which adds capacity; each partition keeps " + counted(factor, "replica") + ", so " +
               (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
   const bool ends_shared_log = overview.partitions.size() > 1 && overview.leaders.choice != routing::leader_choice::spread;
-  if (ends_shared_log) text += ", and transactions over several buckets cost more";
+  if (ends_shared_log) text += "\nwith spread data, transactions over several buckets cost more";
   // An even number of replicas survives no more failures than one less does.
   const auto everywhere = members | 1;
   if (everywhere > routing::replication_factor_max) return text;
-  return text + "; or let every node hold everything, so that " + decimal(everywhere / 2) + " of " + decimal(everywhere) + " nodes may fail" +
-         (ends_shared_log ? " and transactions stay cheap" : "") + ": before you start the node, run: cluster set replication-factor " + decimal(everywhere) +
-         (everywhere > members ? "; then add one more node" : "");
+  return text + "\nyou can instead let every node hold everything, so that " + decimal(everywhere / 2) + " of " + decimal(everywhere) + " nodes may fail" +
+         (ends_shared_log ? " and transactions stay cheap" : "") + "\nfor that, before you start the node, run: cluster set replication-factor " + decimal(everywhere) +
+         (everywhere > members ? "\nthen add one more node" : "");
 }
 
 std::string note_on_few_replicas(const client::cluster_overview& overview) {
@@ -548,7 +548,7 @@ std::string note_on_few_replicas(const client::cluster_overview& overview) {
   std::string remedy = members < 3 ? "grow to 3 nodes" : "";
   if (factor < 3) remedy += std::string(remedy.empty() ? "" : " and ") + "run: cluster set replication-factor 3";
   return "each partition has " + counted(replicas, "replica") + ", so no node may fail, and a failed node can't be removed or replaced; " +
-         "so that 1 may fail, " + remedy;
+         "to survive the loss of one, " + remedy;
 }
 
 std::string start_command(const std::string& name, const std::string& address, const std::string& member,

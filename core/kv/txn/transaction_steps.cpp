@@ -103,7 +103,7 @@ void transaction_manager_core::take_step_of(transaction& t, partition_request& r
   }
   if (asked.number < t.step_number || (asked.number == t.step_number && request.sequence < begun_by))
     return reply(request.origin, outdated_step());
-  if (!t.answer) return reply(request.origin, error{errc::unavailable, "the step before is still under way"});
+  if (!t.answer) return reply(request.origin, error{errc::unavailable, "the previous step is still under way"});
   // What a missing step would have done nobody knows; and what the client has heard of another coordinator does not hold here.
   const bool is_missing = asked.number != t.step_number + 1;
   const bool is_answered_otherwise = asked.heard != t.told && !KAHUNA_PLANTED("transaction.answers_of_another_leader");

@@ -236,7 +236,7 @@ std::optional<partition_map> membership_core::next_version() {
   // Such a node could be given a replica in a moment. After a while others are chosen instead, which is reported because the node looks healthy.
   for (const auto node : unsettled()) {
     if (now_ - version_known_at_ < options_.patience) return std::nullopt;
-    note_hold_up(names_of(map, {node}) + " has not made and dropped what version " + std::to_string(map.version) + " of the map wants, and gets nothing before");
+    note_hold_up(names_of(map, {node}) + " has not yet created and dropped the replicas that version " + std::to_string(map.version) + " of the map requires, and gets no others until then");
   }
   if (!is_settled) return retargeted(map);
   // A split before a step does not wait for members to catch up: the step may be what helps.
@@ -386,7 +386,7 @@ result<evaluated> membership_core::evaluate(const replace_member& command) const
   const auto* old = find_member(map, command.name);
   const auto* by = find_member(map, command.by);
   if (command.name == command.by)
-    return wrong("a node is not replaced by itself; where it lost its data start it with --rejoin");
+    return wrong("a node cannot replace itself; if it has lost its data, start it with --rejoin");
   if (old == nullptr && !(by != nullptr && was_removed(map, command.name))) return wrong("there is no node " + command.name);
   if (by != nullptr) {
     if (!is_same_endpoint(by->address, command.address)) return wrong(command.by + " is a member already, at " + by->address + "; give it another name");
@@ -410,7 +410,7 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
   if (known == nullptr) {
     if (was_removed(map, command.name))
       return wrong(command.name + " was removed from this cluster; add it again with kahuna-cli: cluster add " + command.name +
-                   "=HOST:PORT; under another name where its key may be in others' hands");
+                   "=HOST:PORT; if its key may have been stolen, use another name");
     return wrong("this cluster does not know " + command.name + "; add it first with kahuna-cli: cluster add " + command.name + "=HOST:PORT");
   }
   if (known->state != member_state::joining && reports_.is_reachable(known->id))
@@ -419,16 +419,16 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
     return wrong("this cluster knows " + command.name + " at " + known->address + "; give that port to --listen");
   // A late copy of an earlier request, which would push out the node that has joined since.
   if (command.known_as != no_node && command.known_as != known->id)
-    return not_now(command.name + " has another number by now; retry");
+    return not_now(command.name + " has been given another number meanwhile; retry");
   if (known->state == member_state::joining) {
     if (command.known_as == no_node || KAHUNA_PLANTED("members.number_given_again")) return evaluated(map, known->id);
-    if (reports_.is_reachable(known->id)) return not_now(command.name + " is being taken in already, at " + known->address + "; stop it first");
+    if (reports_.is_reachable(known->id)) return not_now(command.name + " is already joining, at " + known->address + "; stop it first");
     auto later = map;
     const auto node = renumber(later, *known);
     return evaluated(std::move(later), node);
   }
   if (!command.is_rejoin)
-    return wrong(command.name + " is a member already and has data; start it with its own directory, or, where that is lost, with --rejoin");
+    return wrong(command.name + " is a member already and has data; start it with its own directory, or with --rejoin if that is lost");
   if (known->state == member_state::leaving) return not_now(command.name + " is being removed");
   auto later = map;
   const auto node = append_member(later, command.name, known->address).id;
@@ -450,7 +450,7 @@ result<evaluated> membership_core::evaluate(const move_member& command) const {
   if (const auto parsed = parse_endpoint(command.address); !parsed) return parsed.error();
   if (known->address == command.address) return evaluated(map, known->id);
   if (const auto* said = reports_.address_of(known->id, now_); said != nullptr && !is_same_endpoint(*said, command.address))
-    return wrong(command.name + " says itself that it is at " + *said + "; start it with another --advertise");
+    return wrong(command.name + " advertises the address " + *said + "; start it with another --advertise");
   if (const auto* other = at_address(map, command.address); other != nullptr && other->id != known->id)
     return wrong(command.address + " is the address of " + other->name + "; give another one");
   auto later = map;
@@ -479,9 +479,9 @@ std::optional<error> membership_core::find_older(format_level wanted, const std:
 
 // At an older level the map has no place for it, and a node that speaks less would go by its own options.
 result<evaluated> membership_core::evaluate(const set_history& command) const {
-  if (auto older = find_older(history_setting::level_min, "how much history is kept can't be set for the cluster yet: ")) return *older;
+  if (auto older = find_older(history_setting::level_min, "the limits of the history can't be set yet: ")) return *older;
   if (changes_rules(command))
-    if (auto older = find_older(history_rule::level_min, "no prefix can have a rule of history yet: ")) return *older;
+    if (auto older = find_older(history_rule::level_min, "history rules for prefixes are not available yet: ")) return *older;
   const auto too_many = wrong("a cluster has at most " + std::to_string(history_rule::count_max) + " rules of history; remove one first: cluster set history PREFIX off");
   if (std::max(command.history.rules.size(), command.removed.size()) > history_rule::count_max) return too_many;
   auto later = *map_;
@@ -499,7 +499,7 @@ result<evaluated> membership_core::evaluate(const set_history& command) const {
 }
 
 result<evaluated> membership_core::evaluate(const set_leaders& command) const {
-  if (auto older = find_older(leader_setting::level_min, "where leaders are placed can't be set for the cluster yet: ")) return *older;
+  if (auto older = find_older(leader_setting::level_min, "the placement of leaders can't be set yet: ")) return *older;
   auto later = *map_;
   later.leaders.choice = command.choice;
   return evaluated(std::move(later), no_node);
@@ -566,7 +566,7 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
     if (!std::binary_search(held.voters.begin(), held.voters.end(), known->id)) continue;
     const auto number = std::to_string(p);
     if (!held.is_settled()) return not_now("partition " + number + " is being moved; retry when that is done");
-    if (held.voters.size() == 1) return wrong(known->name + " alone holds partition " + number + ": nothing can take over; stop it without draining");
+    if (held.voters.size() == 1) return wrong(known->name + " alone holds partition " + number + ", so no other node can take over; stop it without draining");
     std::vector<node_id> missing, staying;
     for (const auto node : held.voters)
       if (node != known->id) (is_missing(node) ? missing : staying).push_back(node);
@@ -638,7 +638,7 @@ std::optional<error> membership_core::find_lost_quorum(const partition_map& late
       if (reports_.is_reachable(node) && std::find(rest.begin(), rest.end(), node) == rest.end()) ++able;
     const auto come = std::min(able, wanted - std::min(wanted, rest.size()));
     const auto silent = silent_of(rest);
-    if (rest.size() + come == 0) return wrong(gone.name + " is the only node that holds anything; it can't be removed, only stopped");
+    if (rest.size() + come == 0) return wrong(gone.name + " is the only node that holds data; it can't be removed, only stopped");
     if (2 * silent.size() >= rest.size() + come)
       return not_now("without " + gone.name + " partition " + std::to_string(p) + " would have no majority, because " + names_of(later, silent) +
                      (silent.size() == 1 ? " does" : " do") + " not answer; bring back or replace " + names_of(later, silent) + " first");

@@ -78,7 +78,7 @@ bool strand_watch::look(const partition_map& map, const missing_leaders& missing
 readiness_verdict readiness::judge(const readiness_view& view) {
   const auto& map = view.map;
   const auto* own = find_member(map, self_);
-  if (own == nullptr) return {false, "this node is no member of its cluster any more"};
+  if (own == nullptr) return {false, "this node is no longer a member of its cluster"};
 
   std::set<partition_id> leaderless;
   std::set<partition_id> relayed;
@@ -110,7 +110,7 @@ readiness_verdict readiness::judge(const readiness_view& view) {
     for (const auto node : active_members(map))
       if (node != self_ && !view.connected.contains(node)) others.insert(node);
     const auto missing = describe_missing(map, others, view.unreached);
-    return {false, "the cluster has not taken this node in yet" + (missing.empty() ? "" : "; waits for " + missing)};
+    return {false, "the cluster has not admitted this node yet" + (missing.empty() ? "" : "; waits for " + missing)};
   }
   // This comes first, because waiting for further replicas is no trouble, and must not hide a voter that is behind.
   if (!late.empty())

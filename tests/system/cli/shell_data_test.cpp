@@ -163,7 +163,7 @@ CAF_TEST(raw output has exactly the bytes of a value) {
   const auto whole = cli({"get", "cert"});
   CAF_CHECK(whole.output.starts_with("r0 two\\nlines"));
   CAF_CHECK_EQUAL(whole.error,
-                  "-- this has the revision and the time besides; kahuna-cli get KEY --raw prints the value alone\n");
+                  "-- this output includes the revision and the time; kahuna-cli get KEY --raw prints the value alone\n");
 }
 
 CAF_TEST(a hint counts the keys that only start with the given name) {
@@ -174,9 +174,8 @@ CAF_TEST(a hint counts the keys that only start with the given name) {
             std::string::npos);
   CAF_CHECK_EQUAL(cli({"get", "by", "bucket", "app/web"}).error, "");
   CAF_CHECK(cli({"get", "app/"}).error.find("3 keys start with app/: scan by prefix lists them\n") != std::string::npos);
-  CAF_CHECK(
-      cli({"watch", "app/web/", "for", "10ms"}).error.find("2 keys start with app/web/: watch by prefix tells of them\n") !=
-      std::string::npos);
+  CAF_CHECK(cli({"watch", "app/web/", "for", "10ms"})
+                .error.find("2 keys start with app/web/: watch by prefix reports their changes\n") != std::string::npos);
 }
 
 // Values may have two lines and any text. Answers name their requests.

@@ -105,7 +105,7 @@ CAF_TEST(a standby refuses clients until it is promoted with the last backup) {
   ask(first, {}, 0, "set a 1\nset b 1 ex 1h\nset c 1\nset d 1\netcd set e 1\netcd set f 1\n");
   folder.back_up(first);
   CAF_CHECK(tells(ask(first, {"restore", folder.path, "follow"}, 1), "only a new one can become a standby"));
-  CAF_CHECK(tells(ask(first, {"cluster", "promote"}, 1), "this cluster is no standby"));
+  CAF_CHECK(tells(ask(first, {"cluster", "promote"}, 1), "this cluster is not a standby"));
   folder.follow(standby);
   CAF_REQUIRE(folder.is_reached_by(standby));
   // An attempt that a busy node has not answered in time fails without the reason, and is repeated.

@@ -77,7 +77,7 @@ CAF_TEST(an address that can not be dialed is refused by every way in) {
     const auto asked = library.change_members(routing::add_member{"n4", address});
     CAF_REQUIRE(!asked);
     CAF_CHECK(asked.error().code == errc::invalid_argument);
-    CAF_CHECK(asked.error().message.find("is no HOST:PORT") != std::string::npos);
+    CAF_CHECK(asked.error().message.find("is not of the form HOST:PORT") != std::string::npos);
     const temporary_directory directory;
     const auto data = directory.path() / "data";
     for (const auto& option :
@@ -86,7 +86,7 @@ CAF_TEST(an address that can not be dialed is refused by every way in) {
       command.insert(command.end(), option.begin(), option.end());
       const auto said = run(command);
       CAF_CHECK_EQUAL(said.status, 2);
-      CAF_CHECK(said.error.find("is no HOST:PORT") != std::string::npos);
+      CAF_CHECK(said.error.find("is not of the form HOST:PORT") != std::string::npos);
       CAF_CHECK(!std::filesystem::exists(data));
     }
   }

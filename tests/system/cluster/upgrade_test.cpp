@@ -108,6 +108,8 @@ void check_golden_data(int level, int questions = 15) {
   };
   while (std::getline(golden, line)) {
     if (line.rfind("  ", 0) == 0) {
+      // Releases up to level 8 had other words for this.
+      if (const auto at = line.find(" comes in by "); at != std::string::npos) line.replace(at, 6, " logs");
       expected += (expected.empty() ? "" : "\n") + line.substr(2);
       continue;
     }

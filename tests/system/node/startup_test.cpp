@@ -233,7 +233,7 @@ CAF_TEST(a node that comes back from a former cluster ends and changes nothing) 
   const auto ended = nodes.wait_for_end(2, milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 2);
-  CAF_CHECK(nodes.log(2).find("this node's data directory is of a former cluster: n1, n3 know the members by other directories") != std::string::npos);
+  CAF_CHECK(nodes.log(2).find("this node's data directory is of a former cluster: n1, n3 are a majority, and were formed with other data directories") != std::string::npos);
   std::string reads;
   for (int i = 0; i < written_keys; ++i) reads += "get key-" + std::to_string(i) + '\n';
   CAF_CHECK_EQUAL(nodes.run_cli(3, {}, reads).output.find("former"), std::string::npos);

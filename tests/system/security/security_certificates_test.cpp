@@ -119,8 +119,8 @@ std::string answer_to_member(const cluster& nodes, const std::string& certs, con
 
 void check_node_speaks_for_itself(const cluster& nodes, const certificates& ours) {
   const auto folder = ours.folder().string();
-  CAF_CHECK(has(answer_to_member(nodes, folder + "/n2", "n3"), "the certificate of node n2 can't stand for node n3"));
-  CAF_CHECK(has(answer_to_member(nodes, folder + "/admin", "n3"), "the certificate of user admin can't stand for node n3"));
+  CAF_CHECK(has(answer_to_member(nodes, folder + "/n2", "n3"), "the certificate of node n2 is not valid for node n3"));
+  CAF_CHECK(has(answer_to_member(nodes, folder + "/admin", "n3"), "the certificate of user admin is not valid for node n3"));
 }
 
 // Checks a client's error about a peer that pretends to be n1, with the certificate in `certs`.
@@ -175,7 +175,7 @@ CAF_TEST(only valid certificates of the cluster are accepted) {
   check_strangers(nodes, ours);
   check_node_speaks_for_itself(nodes, ours);
   ours.user("ann");
-  check_impostor(nodes, ours, ours.folder() / "ann", "the certificate is of user ann, but only a node may answer");
+  check_impostor(nodes, ours, ours.folder() / "ann", "the certificate belongs to user ann, but only a node may answer");
   check_impostor(nodes, ours, ours.folder() / "n2", "says that it is n1, and has the certificate of node n2");
 
   CAF_CHECK(half.is_closed_within(time_limit(milliseconds(8000))));
@@ -240,7 +240,7 @@ CAF_TEST(a client with certificates never sends clear text) {
   // Open nodes speak no TLS either.
   cluster open({.nodes = 1, .node_arguments = {}});
   open.start_all_and_wait();
-  check_told("at an open node", ask(open.endpoint(1), admin), "speak TLS; a node does where it is started with --certs");
+  check_told("at an open node", ask(open.endpoint(1), admin), "speak TLS; a node needs --certs for that");
 }
 
 namespace {

@@ -366,7 +366,7 @@ CAF_TEST(the prompt shows an open transaction and Ctrl-C abandons a command that
   CAF_CHECK(shell.shows("abandoned"));
   CAF_CHECK(shell.shows("kahuna*> "));
   shell.type("get mine\r");
-  CAF_CHECK(shell.shows("error: invalid_argument: the step before is still under way"));
+  CAF_CHECK(shell.shows("error: invalid_argument: the previous step is still under way"));
   shell.type("rollback\r");
   CAF_CHECK(shell.shows("rolled back"));
   CAF_CHECK(shell.shows("kahuna> "));

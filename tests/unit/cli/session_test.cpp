@@ -196,7 +196,7 @@ CAF_TEST(a transaction with an error in it changes nothing) {
                                           "rollback", "begin", "set f", "commit", "begin", "set g", "rollback"};
   CAF_CHECK(asked == expected);
   CAF_CHECK(s.has_failed());
-  const std::string aborted = "error: aborted: the transaction was rolled back, because line 3 had an error, which says what to do; none of its writes is stored\n";
+  const std::string aborted = "error: aborted: the transaction was rolled back, because line 3 had an error; none of its writes is stored\n";
   CAF_CHECK(error_output.str().find(aborted + aborted + aborted) != std::string::npos);
   CAF_CHECK(error_output.str().ends_with("-- the transaction begun in line 16 has no commit: it was rolled back, and nothing of it is stored\n"));
 }
@@ -315,7 +315,7 @@ CAF_TEST(keys with longer names are remarked on) {
   alone.set_alone(true);
   alone.run_line("get a/", 1);
   CAF_CHECK_EQUAL(asides.str(),
-                  "-- this has the revision and the time besides; kahuna-cli get KEY --raw prints the value alone\n"
+                  "-- this output includes the revision and the time; kahuna-cli get KEY --raw prints the value alone\n"
                   "-- 3 keys start with a/: scan by prefix lists them\n");
 }
 
@@ -511,7 +511,7 @@ CAF_TEST(a lock that expires at once is remarked) {
 }
 
 CAF_TEST(what ends with a command that is alone is remarked where it began) {
-  const std::string remark = "-- this ended with the command; what is to last goes with ex TIME, or into a shell that stays\n";
+  const std::string remark = "-- the session ended with this command; to keep a key or lock, give ex TIME, or use an interactive shell\n";
   kv::attach_response attached;
   attached.is_set = true;
   struct ending {

@@ -62,8 +62,8 @@ CAF_TEST(an old promise is a trouble that names its anchor) {
   reply.replicas[0].promise_age_ms = 12'000;
   const auto overview = merge_views(one_partition(), {reply});
   CAF_CHECK_EQUAL(overview.members[0].troubles.at(0),
-                  "a transaction has blocked keys of partition 0 for 12 s, and only partition 7 can decide it; see that a "
-                  "majority of its replicas runs");
+                  "a transaction has blocked keys of partition 0 for 12 s, and only partition 7 can decide it; check that a "
+                  "majority of its replicas is running");
 }
 
 CAF_TEST(a node that does not answer is down and its replica unknown) {

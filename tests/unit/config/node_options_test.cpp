@@ -139,7 +139,7 @@ CAF_TEST(shares of ephemeral memory have a prefix and a size) {
   const decltype(node_options::ephemeral_shares) expected{{"redis100:", 64 << 20}, {"A=b/", 1024}};
   CAF_CHECK(options_of({"--ephemeral-shares", "redis100:=64MiB, A=b/ = 1KiB"}).ephemeral_shares == expected);
   for (const auto* wrong : {"a", "a=", "=1MiB", "a=0", "a=much", "a=1MiB,,b=1MiB"})
-    check_refused({"--ephemeral-shares", wrong}, {"--ephemeral-shares", "no share"});
+    check_refused({"--ephemeral-shares", wrong}, {"--ephemeral-shares", "not a share"});
   check_refused({"--ephemeral-shares", "a=1MiB,a=2MiB"}, {"--ephemeral-shares", "twice"});
 }
 
@@ -214,7 +214,7 @@ CAF_TEST(a file is read as people save it) {
   check_refused({"--config", write_file(directory, "data-dir = /d // the disk\n")}, {"line 1", "comment begins with #"});
   check_refused({"--config", write_file(directory, "data-dir = /d;\n")}, {"line 1", "';'"});
   check_refused({"--config", write_file(directory, "name = n7\n")}, {"line 1", "did you mean node-id?"});
-  check_refused({"--config", write_file(directory, "log-level = info.\n")}, {"line 1", "a period"});
+  check_refused({"--config", write_file(directory, "log-level = info.\n")}, {"line 1", "remove the period"});
   check_refused({"--config", write_file(directory, "log-level =\n")}, {"line 1", "the value is empty"});
   check_refused({"--config", write_file(directory, "log-level = \xef\xbd\x89nfo\n")}, {"line 1", "full-width"});
 }
@@ -326,7 +326,7 @@ CAF_TEST(the http port serves what it is told to for those that are named) {
   for (const std::string right : {"n1.example:4871", "https://n1.example", "http://[::1]:80"})
     CAF_CHECK_EQUAL(options_of({"--http-advertise", right}).http_advertise, right);
   for (const std::string wrong : {"n1.example", "https://n1.example/", "ftp://n1.example:21", ""})
-    check_refused({"--http-advertise", wrong}, {"--http-advertise", "is no HOST:PORT"});
+    check_refused({"--http-advertise", wrong}, {"--http-advertise", "is not HOST:PORT"});
   check_refused({"--http", "off", "--http-advertise", "n1.example:4871"}, {"--http-advertise", "--http is off"});
   for (const std::string wrong : {"n1:4871", "", "a,,b", "a b"}) check_refused({"--http-names", wrong}, {"--http-names", "leave out the port"});
 }
@@ -357,4 +357,9 @@ CAF_TEST(the options that all nodes share are written as they can be given) {
   CAF_CHECK(common_options(options_of({"--max-value-size", "1000"})) == arguments{"--max-value-size 1000"});
   // Scripts append them to the command that `cluster add` prints.
   CAF_CHECK_EQUAL(options_of({"--election-timeout", "2s", "--election-timeout", "3s"}).election_timeout_ms, 3000u);
+}
+
+CAF_TEST(a wrong time is answered with examples and without the limit of its type) {
+  check_refused({"--history-max-age", "soon"}, {"is not a time; give a whole number with a unit, such as 300ms, 5s or 7d"});
+  check_refused({"--election-timeout", "2m"}, {"is not a time from 10 to 60000 ms; give"});
 }

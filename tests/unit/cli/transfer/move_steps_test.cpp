@@ -91,7 +91,7 @@ CAF_TEST(a cluster that a failed cancellation has left closed can move) {
 
 CAF_TEST(the standby stays closed while a session has a key) {
   two_clusters clusters({.id = 1, .ttl = std::chrono::seconds(10), .keys = {"a"}});
-  CAF_CHECK(move_within_a_minute(clusters).summary.starts_with("has waited in vain for the sessions to end"));
+  CAF_CHECK(move_within_a_minute(clusters).summary.starts_with("gave up waiting for the sessions to end"));
   CAF_CHECK(clusters.standby.mode == kv::partition_mode::restoring);
 }
 

@@ -48,9 +48,9 @@ CAF_TEST(what a user may do and where it comes from) {
                   "read   key flags/beta    ann\n"
                   "read   prefix services/  role web\n"
                   "write  prefix services/  role web\n"
-                  "ann comes in by password, has the role web 12ms\n");
+                  "ann logs in by password, has the role web 12ms\n");
   CAF_CHECK_EQUAL(console(answered("whoami")), console(answered("user show ann")));
-  CAF_CHECK_EQUAL(console(answered("user show shop")), "shop comes in by secret, is disabled, and may do nothing yet 12ms\n");
+  CAF_CHECK_EQUAL(console(answered("user show shop")), "shop logs in by secret, is disabled, and may do nothing yet 12ms\n");
   CAF_CHECK(has(console(answered("user show admin")), "admin    the cluster"));
   CAF_CHECK(console(answered("user show bob")).starts_with("error: invalid_argument: there is no user bob"));
   CAF_CHECK(console(answered("role show ops")).starts_with("error: invalid_argument: there is no role ops"));
@@ -58,7 +58,7 @@ CAF_TEST(what a user may do and where it comes from) {
 
 CAF_TEST(lists) {
   CAF_CHECK_EQUAL(console(answered("user list")),
-                  "user   comes in by  roles  rights\n"
+                  "user   logs in by   roles  rights\n"
                   "admin  certificate  -      all\n"
                   "ann    password     web    3\n"
                   "shop   disabled     -      0\n"
@@ -77,13 +77,13 @@ CAF_TEST(changes) {
 }
 
 CAF_TEST(a user who can still log in after a revocation of certificates is named) {
-  CAF_CHECK(has(json_line(answered("user revoke-certificates ann")), "ann still comes in by password: "));
-  CAF_CHECK(has(json_line(answered("user revoke-certificates shop")), R"(\"user secret shop\" sets another)"));
+  CAF_CHECK(has(json_line(answered("user revoke-certificates ann")), "ann can still log in with a password; "));
+  CAF_CHECK(has(json_line(answered("user revoke-certificates shop")), R"(\"user secret shop\" replaces it)"));
   CAF_CHECK(!has(json_line(answered("user revoke-certificates admin")), "warning"));
   std::ostringstream output, asides;
   session lines([](const request&) { return answered("user revoke-certificates ann"); }, {}, output, output, &asides);
   lines.run_line("user revoke-certificates ann", 1);
-  CAF_CHECK(has(asides.str(), "-- ann still comes in by password"));
+  CAF_CHECK(has(asides.str(), "-- ann can still log in with a password"));
 }
 
 CAF_TEST(adding users to an open cluster gives a warning) {
@@ -96,7 +96,7 @@ CAF_TEST(adding users to an open cluster gives a warning) {
   };
   for (const std::string_view line :
        {"user add shop", "grant admin to ann", "grant read on all keys to ann", "grant role web to shop"}) {
-    CAF_CHECK(has(aside_of(line, "", true), "whoever reaches it can do the same"));
+    CAF_CHECK(has(aside_of(line, "", true), "anyone who reaches it can add users and rights"));
     CAF_CHECK_EQUAL(aside_of(line, "", false), "");
     CAF_CHECK_EQUAL(aside_of(line, "admin", true), "");
   }

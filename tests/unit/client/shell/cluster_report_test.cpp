@@ -140,12 +140,12 @@ CAF_TEST(an addition beyond the replicas offers both ways to grow) {
   CAF_CHECK_EQUAL(note(3, 3), "");
   CAF_CHECK_EQUAL(note(5, 5), "");
   CAF_CHECK_EQUAL(note(4, 5), "");
-  CAF_CHECK_EQUAL(note(3, 1), "the data is spread, which adds capacity; each partition keeps 1 replica, so still no node may fail; or let every node "
-                              "hold everything, so that 1 of 3 nodes may fail: before you start the node, run: cluster set replication-factor 3");
-  CAF_CHECK_EQUAL(note(4, 3), "the data is spread, which adds capacity; each partition keeps 3 replicas, so still only 1 node may fail; or let every node "
-                              "hold everything, so that 2 of 5 nodes may fail: before you start the node, run: cluster set replication-factor 5; then add one more node");
-  CAF_CHECK_EQUAL(note(5, 3) + "; then add one more node", note(4, 3));
-  CAF_CHECK_EQUAL(note(10, 9), "the data is spread, which adds capacity; each partition keeps 9 replicas, so still only 4 nodes may fail");
+  CAF_CHECK_EQUAL(note(3, 1), "the data will be spread, which adds capacity; each partition keeps 1 replica, so still no node may fail\nyou can instead let every node "
+                              "hold everything, so that 1 of 3 nodes may fail\nfor that, before you start the node, run: cluster set replication-factor 3");
+  CAF_CHECK_EQUAL(note(4, 3), "the data will be spread, which adds capacity; each partition keeps 3 replicas, so still only 1 node may fail\nyou can instead let every node "
+                              "hold everything, so that 2 of 5 nodes may fail\nfor that, before you start the node, run: cluster set replication-factor 5\nthen add one more node");
+  CAF_CHECK_EQUAL(note(5, 3) + "\nthen add one more node", note(4, 3));
+  CAF_CHECK_EQUAL(note(10, 9), "the data will be spread, which adds capacity; each partition keeps 9 replicas, so still only 4 nodes may fail");
 }
 
 CAF_TEST(an addition to a cluster with zones reminds of the option) {
@@ -182,8 +182,8 @@ CAF_TEST(a change says when it lets no node fail) {
   CAF_CHECK_EQUAL(note(3, 3), "");
   CAF_CHECK_EQUAL(note(3, 5), "");
   CAF_CHECK_EQUAL(note(3, 2), "each partition has 2 replicas, so no node may fail, and a failed node can't be removed or replaced; "
-                              "so that 1 may fail, run: cluster set replication-factor 3");
-  CAF_CHECK(note(2, 3).ends_with("so that 1 may fail, grow to 3 nodes"));
+                              "to survive the loss of one, run: cluster set replication-factor 3");
+  CAF_CHECK(note(2, 3).ends_with("to survive the loss of one, grow to 3 nodes"));
   CAF_CHECK(note(2, 1).ends_with("grow to 3 nodes and run: cluster set replication-factor 3"));
 }
 
@@ -253,7 +253,7 @@ CAF_TEST(what the cluster keeps of history is shown) {
   const output_style json_style{output_format::json, list_footer::shown};
   CAF_CHECK_EQUAL(formatted(settings_answer{{std::nullopt, 90'000'000}, true}),
                   "history-max-age        25h\n"
-                  "history-max-revisions  not set: each node goes by its own option\n"
+                  "history-max-revisions  not set: each node uses its own option\n"
                   "leaders                auto\n"
                   "set 12ms\n");
   CAF_CHECK_EQUAL(formatted(settings_answer{{7, 0}, false}),

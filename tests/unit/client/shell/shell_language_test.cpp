@@ -121,9 +121,9 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster add n4=h", 13, "expected NODE=HOST:PORT, found n4=h");
   check_wrong("cluster add n4=h:0", 13, "expected a port from 1 to 65535 in n4=h:0");
   check_wrong("cluster add n4=h:65536", 13, "expected a port from 1 to 65535 in n4=h:65536");
-  check_wrong("cluster add n4=http://10.0.0.4:4870", 16, "http://10.0.0.4:4870 is no HOST:PORT; leave out 'http://'");
-  check_wrong("cluster add n4=2001:db8::4:4870", 16, "2001:db8::4:4870 is no HOST:PORT; an IPv6 address stands in brackets, e.g. [::1]:4870");
-  check_wrong("cluster replace n2 n4=m\xfcnchen:4870", 23, "m\\xfcnchen:4870 is no HOST:PORT, e.g. 127.0.0.1:4870");
+  check_wrong("cluster add n4=http://10.0.0.4:4870", 16, "http://10.0.0.4:4870 is not of the form HOST:PORT; leave out 'http://'");
+  check_wrong("cluster add n4=2001:db8::4:4870", 16, "2001:db8::4:4870 is not of the form HOST:PORT; an IPv6 address stands in brackets, e.g. [::1]:4870");
+  check_wrong("cluster replace n2 n4=m\xfcnchen:4870", 23, "m\\xfcnchen:4870 is not of the form HOST:PORT, e.g. 127.0.0.1:4870");
   check_wrong("cluster add n/4=h:1", 13, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not n/4");
   check_wrong("cluster add n4=h:1 n5=h:2", 20, "expected end of line, found n5");
   check_wrong("cluster set past 3", 13, "expected history, history-max-age, history-max-revisions, leaders, leader-zone, replication-factor, mode or end of line, found past");

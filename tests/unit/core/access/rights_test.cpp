@@ -114,23 +114,24 @@ CAF_TEST(one grant covers another where it allows all that the other one does) {
 CAF_TEST(a refusal names the user and the key and the grant that would allow it) {
   const auto ann = rights::of(record_of({{right::read, range_kind::prefix, "services/"}}), "ann");
   CAF_CHECK_EQUAL(why(ann, kv::get_request{.key = "services/api"}), "");
-  CAF_CHECK_EQUAL(why(ann, kv::set_request{.key = "services/api"}),
-                  "ann may not write services/api: an administrator allows it by \"grant write on prefix services/ to ann\"");
+  CAF_CHECK_EQUAL(
+      why(ann, kv::set_request{.key = "services/api"}),
+      "ann may not write services/api: an administrator can allow it with \"grant write on prefix services/ to ann\"");
   CAF_CHECK(
       why(ann, kv::set_request{.key = "redis#channel:/chat"}).ends_with("write on prefix 'redis#channel:/chat' to ann\""));
   CAF_CHECK_EQUAL(why(ann, kv::get_request{.key = "flag"}),
-                  "ann may not read flag: an administrator allows it by \"grant read on key flag to ann\"");
+                  "ann may not read flag: an administrator can allow it with \"grant read on key flag to ann\"");
   CAF_CHECK_EQUAL(why(ann, kv::get_by_bucket_request{.bucket = "config"}),
-                  "ann may not read bucket config: an administrator allows it by \"grant read on bucket config to ann\"");
+                  "ann may not read bucket config: an administrator can allow it with \"grant read on bucket config to ann\"");
   CAF_CHECK_EQUAL(why(ann, kv::scan_by_prefix_request{}),
-                  "ann may not read all keys: an administrator allows it by \"grant read on all keys to ann\"");
-  CAF_CHECK_EQUAL(
-      why(ann, kv::scan_by_prefix_request{.prefix = "a b\n'"}),
-      "ann may not read prefix 'a b\\x0a\\'': an administrator allows it by \"grant read on prefix 'a b\\x0a\\'' to ann\"");
+                  "ann may not read all keys: an administrator can allow it with \"grant read on all keys to ann\"");
+  CAF_CHECK_EQUAL(why(ann, kv::scan_by_prefix_request{.prefix = "a b\n'"}),
+                  "ann may not read prefix 'a b\\x0a\\'': an administrator can allow it with \"grant read on prefix 'a "
+                  "b\\x0a\\'' to ann\"");
   const auto operating = ann.refusal(needs{{right::operate}});
   CAF_REQUIRE(operating.has_value());
   CAF_CHECK_EQUAL(operating->message,
-                  "ann may not change members, leaders and settings of the cluster: an administrator allows it by \"grant "
+                  "ann may not change members, leaders and settings of the cluster: an administrator can allow it with \"grant "
                   "operate to ann\"");
   CAF_CHECK(why(ann, kv::get_request{.key = "__kahuna:access"}).find("the cluster's own") != std::string::npos);
   CAF_CHECK(why(ann, kv::participant_request{}).find("only nodes") != std::string::npos);

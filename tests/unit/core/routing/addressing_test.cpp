@@ -36,9 +36,9 @@ CAF_TEST(valid addresses are accepted) {
 }
 
 CAF_TEST(invalid addresses are refused with the expected form) {
-  const std::string example = " is no HOST:PORT, e.g. 127.0.0.1:4870";
-  const std::string brackets = " is no HOST:PORT; an IPv6 address stands in brackets, e.g. [::1]:4870";
-  const std::string port = " is no HOST:PORT with a port from 1 to 65535";
+  const std::string example = " is not of the form HOST:PORT, e.g. 127.0.0.1:4870";
+  const std::string brackets = " is not of the form HOST:PORT; an IPv6 address stands in brackets, e.g. [::1]:4870";
+  const std::string port = " is not of the form HOST:PORT with a port from 1 to 65535";
   for (const auto& [text, why] : std::vector<std::pair<std::string, std::string>>{
            {"", "''" + example},
            {"h", "'h'" + example},
@@ -59,8 +59,8 @@ CAF_TEST(invalid addresses are refused with the expected form) {
            {"[::1:4870", "'[::1:4870'" + brackets},
            {"::1:4870", "'::1:4870'" + brackets},
            {"2001:db8::4:4870", "'2001:db8::4:4870'" + brackets},
-           {"http://10.0.0.4:4870", "'http://10.0.0.4:4870' is no HOST:PORT; leave out 'http://'"},
-           {"http://[::1]:4870", "'http://[::1]:4870' is no HOST:PORT; leave out 'http://'"},
+           {"http://10.0.0.4:4870", "'http://10.0.0.4:4870' is not of the form HOST:PORT; leave out 'http://'"},
+           {"http://[::1]:4870", "'http://[::1]:4870' is not of the form HOST:PORT; leave out 'http://'"},
            {std::string(300, 'a') + ":1", "'" + std::string(80, 'a') + "…'" + example}}) {
     const auto parsed = parse_endpoint(text);
     if (parsed) CAF_FAIL("taken: " << text);

@@ -305,7 +305,7 @@ CAF_TEST(each join gets a new number and a late copy of one changes nothing) {
   const auto join = [](std::uint32_t known_as) { return join_cluster{"n4", 4, election_timeout_ms, false, node_id{known_as}}; };
   CAF_CHECK(w.ask(join(4))->outcome.node == node_id{5});
   CAF_CHECK(find_member(*w.stored, node_id{4}) == nullptr);
-  CAF_CHECK_EQUAL(w.refusal(join(4)), "n4 has another number by now; retry");
+  CAF_CHECK_EQUAL(w.refusal(join(4)), "n4 has been given another number meanwhile; retry");
   // Its disk was replaced, or the answer was lost.
   CAF_CHECK(w.ask(join(5))->outcome.node == node_id{6});
   w.up.insert(node_id{6});
@@ -314,7 +314,7 @@ CAF_TEST(each join gets a new number and a late copy of one changes nothing) {
   w.up.erase(node_id{6});
   w.pass(milliseconds(100));
   // Neither does one by which its data would be given up.
-  CAF_CHECK_EQUAL(w.refusal(join_cluster{"n4", 4, election_timeout_ms, true, node_id{5}}), "n4 has another number by now; retry");
+  CAF_CHECK_EQUAL(w.refusal(join_cluster{"n4", 4, election_timeout_ms, true, node_id{5}}), "n4 has been given another number meanwhile; retry");
   CAF_CHECK(find_member(*w.stored, "n4")->id == node_id{6});
 }
 
@@ -384,8 +384,8 @@ CAF_TEST(what is taken already is refused with the reason) {
 CAF_TEST(nobody gets into the map who can not be named or dialed) {
   world w(3, 4);
   for (const std::string address : {"http://10.0.0.4:4870", "2001:db8::4:4870", "m\xfcnchen:4870", "h", "h:0", "", "h:4870/"}) {
-    CAF_CHECK(w.refusal(add_member{"n4", address}).find("is no HOST:PORT") != std::string::npos);
-    CAF_CHECK(w.refusal(replace_member{"n2", "n4", address}).find("is no HOST:PORT") != std::string::npos);
+    CAF_CHECK(w.refusal(add_member{"n4", address}).find("is not of the form HOST:PORT") != std::string::npos);
+    CAF_CHECK(w.refusal(replace_member{"n2", "n4", address}).find("is not of the form HOST:PORT") != std::string::npos);
   }
   for (const std::string name : {"", "n 4", "n/4", "n\xfc", "a-name-of-65-letters-a-name-of-65-letters-a-name-of-65-letters-0123"}) {
     CAF_CHECK(w.refusal(add_member{name, "h:4"}).find("a node's name is") == 0);
@@ -449,7 +449,7 @@ CAF_TEST(a member is moved by hand or by its own word) {
   const auto address = [&](std::uint32_t node) { return find_member(*w.stored, node_id{node})->address; };
   CAF_CHECK_EQUAL(w.refusal(move_member{"n9", "h:9"}), "there is no node 'n9'");
   CAF_CHECK_EQUAL(w.refusal(move_member{"n2", "h:3"}), "h:3 is the address of n3; give another one");
-  CAF_CHECK_EQUAL(w.refusal(move_member{"n2", "http://h:3"}), "'http://h:3' is no HOST:PORT; leave out 'http://'");
+  CAF_CHECK_EQUAL(w.refusal(move_member{"n2", "http://h:3"}), "'http://h:3' is not of the form HOST:PORT; leave out 'http://'");
   CAF_CHECK_EQUAL(w.refusal(move_member{"n2", "i:2"}), "");
   CAF_CHECK_EQUAL(address(2), "i:2");
   const auto version = w.stored->version;
@@ -458,7 +458,7 @@ CAF_TEST(a member is moved by hand or by its own word) {
   // Its own word goes before that, for as long as it says it.
   w.tell({{2, "j:2"}});
   CAF_CHECK_EQUAL(address(2), "j:2");
-  CAF_CHECK(w.refusal(move_member{"n2", "i:2"}).find("n2 says itself that it is at j:2") == 0);
+  CAF_CHECK(w.refusal(move_member{"n2", "i:2"}).find("n2 advertises the address j:2") == 0);
   w.pass(milliseconds(6000));
   CAF_CHECK_EQUAL(address(2), "j:2");
   CAF_CHECK_EQUAL(w.refusal(move_member{"n2", "i:2"}), "");
@@ -492,7 +492,7 @@ CAF_TEST(a node is removed and it may be said twice) {
   CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "");
   const auto joining = w.refusal(join_cluster{"n2", 2, election_timeout_ms, true});
   CAF_CHECK(joining.find("n2 was removed from this cluster") == 0);
-  CAF_CHECK(joining.find("under another name where its key may be in others' hands") != std::string::npos);
+  CAF_CHECK(joining.find("if its key may have been stolen, use another name") != std::string::npos);
   // Its name is free, its number is not.
   const auto again = w.ask(add_member{"n2", "h:2"});
   CAF_REQUIRE(again && !again->refusal);
@@ -534,7 +534,7 @@ CAF_TEST(nothing is removed where a majority would be lost) {
   w.pass(milliseconds(100));
   CAF_CHECK_EQUAL(w.refusal(remove_member{"n2"}), "");
   CAF_REQUIRE(w.become_quiet());
-  CAF_CHECK_EQUAL(w.refusal(remove_member{"n1"}), "n1 is the only node that holds anything; it can't be removed, only stopped");
+  CAF_CHECK_EQUAL(w.refusal(remove_member{"n1"}), "n1 is the only node that holds data; it can't be removed, only stopped");
 }
 
 CAF_TEST(a node that is to take over from all others is not removed) {
@@ -630,7 +630,7 @@ CAF_TEST(why nothing goes on is said once) {
   w.pass(milliseconds(9'000));
   CAF_CHECK(w.held_up.empty());
   w.pass(milliseconds(30'000));
-  CAF_CHECK((w.held_up == std::vector<std::string>{"n2 has not made and dropped what version 2 of the map wants, and gets nothing before"}));
+  CAF_CHECK((w.held_up == std::vector<std::string>{"n2 has not yet created and dropped the replicas that version 2 of the map requires, and gets no others until then"}));
   // The group of a partition can't, for want of a majority; as of the next version that is said again.
   w.held_up.clear();
   w.busy.clear();
@@ -774,7 +774,7 @@ CAF_TEST(how much history is kept is set for the cluster once every member knows
   const auto refused = w.ask(keep_30_days);
   CAF_REQUIRE(refused && refused->refusal);
   CAF_CHECK(refused->refusal->code == errc::unavailable);
-  CAF_CHECK_EQUAL(refused->refusal->message, "how much history is kept can't be set for the cluster yet: n3 runs an older release; upgrade first");
+  CAF_CHECK_EQUAL(refused->refusal->message, "the limits of the history can't be set yet: n3 runs an older release; upgrade first");
   w.up.erase(node_id{3});
   w.pass(milliseconds(50));
   CAF_CHECK(w.refusal(keep_30_days).find("n3 does not answer") != std::string::npos);
@@ -806,7 +806,7 @@ CAF_TEST(rules of history need their level and are checked) {
   w.speaks = {{node_id{1}, 8}, {node_id{2}, 8}, {node_id{3}, 7}};
   w.pass(milliseconds(500));
   const auto set = [&](std::string prefix, std::uint64_t age_ms = 1) { return w.refusal(set_history{{.rules = {{std::move(prefix), 0, age_ms}}}}); };
-  CAF_CHECK_EQUAL(set("b"), "no prefix can have a rule of history yet: n3 runs an older release; upgrade first");
+  CAF_CHECK_EQUAL(set("b"), "history rules for prefixes are not available yet: n3 runs an older release; upgrade first");
   CAF_CHECK_NOT_EQUAL(w.refusal(set_history{{}, {"b"}}), "");
   w.speaks[node_id{3}] = 8;
   w.pass(milliseconds(500));
@@ -929,7 +929,7 @@ CAF_TEST(operators who drain at the same time never cost a majority) {
 CAF_TEST(where leaders are placed is in the map) {
   world w(3, 4);
   w.pass(milliseconds(500));
-  CAF_CHECK(w.refusal(set_leaders{leader_choice::spread}).find("where leaders are placed can't be set for the cluster yet") == 0);
+  CAF_CHECK(w.refusal(set_leaders{leader_choice::spread}).find("the placement of leaders can't be set yet") == 0);
   w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(set_leaders{leader_choice::spread}), "");

@@ -106,9 +106,9 @@ CAF_TEST(a node that lost its data is ready when its former member is removed) {
   map.members[1].waits_for = node_id{4};
   fixture n(map, 4, true);
   // Not ready without a replica.
-  CAF_CHECK_EQUAL(n.reason(), "the cluster has not taken this node in yet");
+  CAF_CHECK_EQUAL(n.reason(), "the cluster has not admitted this node yet");
   n.lose(3, "h:3: Connection refused");
-  CAF_CHECK_EQUAL(n.reason(), "the cluster has not taken this node in yet; waits for n3 (h:3: Connection refused)");
+  CAF_CHECK_EQUAL(n.reason(), "the cluster has not admitted this node yet; waits for n3 (h:3: Connection refused)");
   n.connected.insert(node_id{3});
   n.map.members[3].state = member_state::active;
   CAF_CHECK_EQUAL(n.reason(), "this node takes the place of n2 (number 2), which still counts in 4 partitions");
