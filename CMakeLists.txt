@@ -69,7 +69,7 @@ kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
 kahuna_library(core_partition DIRECTORY core/kv/partition SUBFOLDERS parts DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
 kahuna_library(core_replica DIRECTORY core/replica SUBFOLDERS leaders logs DEPENDS core_partition PLANTED)
 kahuna_library(messages DIRECTORY messages DEPENDS codec core_access core_raft)
-kahuna_library(persistence DIRECTORY persistence SUBFOLDERS rocksdb DEPENDS core_access core_raft core_mvcc codec LINK rocksdb isal PLANTED)
+kahuna_library(persistence DIRECTORY persistence SUBFOLDERS index rocksdb DEPENDS core_access core_raft core_mvcc codec LINK rocksdb isal PLANTED)
 kahuna_library(actors DIRECTORY actors SUBFOLDERS cluster disk gateway partition DEPENDS messages connection core_replica persistence
   LINK CAF::io absl::flat_hash_map PRECOMPILE caf)
 kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost::program_options PRECOMPILE std)

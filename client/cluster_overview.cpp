@@ -152,6 +152,12 @@ bool are_linked(const heard& all, node_id one, node_id other) {
   return reaches(one, other) && reaches(other, one);
 }
 
+std::optional<std::uint32_t> index_built_percent_of(const std::vector<messages::replica_report>& replicas) {
+  std::size_t sum = 0;
+  for (const auto& replica : replicas) sum += replica.index_built_percent.value_or(100);
+  return sum < 100 * replicas.size() ? std::optional(static_cast<std::uint32_t>(sum / replicas.size())) : std::nullopt;
+}
+
 // Judges each replica by the log that carries its partition. Fills in what may fail, and how far changes and members have come.
 class replica_judge {
  public:
@@ -177,6 +183,8 @@ class replica_judge {
     for (auto& member : overview.members) {
       const node_id node{member.number};
       const auto& come = progress_[node];
+      if (const auto reply = all_.answered.find(node); reply != all_.answered.end())
+        member.index_built_percent = index_built_percent_of(reply->second->replicas);
       if (standing(node) != routing::node_standing::failed && come.replicas_up_to_date < come.replicas_wanted) member.progress = come;
       // The node itself reports this only seconds later, and not at all if it lacks few entries.
       if (standing(node) == routing::node_standing::sound && left_behind_.contains(node))

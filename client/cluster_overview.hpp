@@ -49,6 +49,7 @@ struct member_overview {
   std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
   bool is_disk_full = false;
   std::optional<member_progress> progress{};  // none if it has all its replicas, or has failed
+  std::optional<std::uint32_t> index_built_percent{};  // the mean of its replicas, while one of them builds its index
   std::vector<std::string> trouble_kinds{};   // what each of `troubles` is about: "disk"; "" if an older release reports it
   // The options that all nodes should have alike, where they are not the defaults: "--logs own". None if the node does not say.
   std::optional<std::vector<std::string>> common_options{};

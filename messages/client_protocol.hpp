@@ -317,6 +317,7 @@ struct replica_report {
   partition_id promise_anchor{};     // of that promise
   std::uint64_t received_snapshot_bytes = 0;  // of the snapshot that is on its way to it
   log_index long_committed{};                 // see routing::commit_history
+  std::optional<std::uint8_t> index_built_percent{};  // while its index is being built
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -326,7 +327,7 @@ struct replica_report {
     if (class_version >= 1) archive& mode& backups;
     if (class_version >= 2) archive& digest& verified& standby& standby_lag_ms;
     if (class_version >= 3) archive& promise_age_ms& promise_anchor;
-    if (class_version >= 4) archive& received_snapshot_bytes& long_committed;
+    if (class_version >= 4) archive& received_snapshot_bytes& long_committed& index_built_percent;
   }
 };
 

@@ -62,6 +62,11 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
     const auto now = disk->look();
     return !now.marks.takes_snapshots(now.space.free_bytes);
   });
+  // An upgrade must not be the reason why history gives way, or writes are refused.
+  opened.store->spare_disk_while([this] {
+    const auto now = disk->look();
+    return now.space.free_bytes < now.marks.enough_again();
+  });
   clock.observe(opened.store->applied_stamp());
   opened.reader = directory->log()->reader(id);
 

@@ -4,7 +4,7 @@
 // cleaned by each replica at its own times, so both are left out. A record's bytes depend on the format level that its node
 // knew when it wrote them, so versions are decoded first, and only the names of transactions count.
 //
-// Each replica builds and cleans its index of present keys at its own pace. So the index is compared with the replica's own
+// Each replica builds and cleans its index at its own pace. So the index is compared with the replica's own
 // versions, and a fault replaces the digest.
 #include <array>
 #include <utility>
@@ -15,69 +15,13 @@
 #include "core/routing/hash_slices.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
+#include "persistence/index/index_audit.hpp"
 
 namespace kahuna::persistence {
 
 namespace {
 
 constexpr std::array digested_families{family::main, family::session, family::transaction};
-
-// Follows the rows of the index along the versions. A *name* is a key with its NUL, as both families have it.
-class index_audit {
- public:
-  index_audit(const ordered_store& store, const present_index& index, timestamp applied)
-      : name_start_(index.rows_prefix().size()),
-        built_upto_(index.has_begun() ? index.built_upto() : std::string()),
-        applied_ms_(unix_ms(applied)),
-        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::at_length, stepping::with_gaps)) {}
-
-  void begin() { rows_->seek({}); }
-  void release_files() { rows_->release_files(); }
-
-  // Whether a gap or a row has to be passed before this name is compared. An empty name comes after all.
-  bool lags(std::string_view name) const {
-    return rows_->is_valid() && (name.empty() || row_name() < name || (rows_->is_at_gap() && row_name() == name));
-  }
-
-  // A row that is passed has no version.
-  std::optional<error> pass() {
-    if (!rows_->is_at_gap()) {
-      if (const auto row = decode_index_row(rows_->key(), rows_->value()); !row) return row.error();
-      is_wrong_ = true;
-    }
-    rows_->next();
-    return damage();
-  }
-
-  // To be called for each version. Requires !lags(name).
-  std::optional<error> compare(std::string_view name, const kv::version& version) {
-    if (name == compared_) return std::nullopt;
-    compared_ = name;
-    if (!rows_->is_valid() || row_name() != name) {
-      const bool is_built = !built_upto_ || name.substr(0, name.size() - 1) <= *built_upto_;
-      if (is_built && version.is_live(applied_ms_)) is_wrong_ = true;
-      return damage();
-    }
-    const auto row = decode_index_row(rows_->key(), rows_->value());
-    if (!row) return row.error();
-    if (*row != index_row_of(version)) is_wrong_ = true;
-    rows_->next();
-    return damage();
-  }
-
-  std::optional<error> damage() const { return rows_->is_valid() ? std::nullopt : rows_->damage(); }
-  bool is_wrong() const { return is_wrong_; }
-
- private:
-  std::string_view row_name() const { return rows_->key().substr(name_start_); }
-
-  const std::size_t name_start_;
-  const std::optional<std::string> built_upto_;
-  const std::uint64_t applied_ms_;
-  const std::unique_ptr<store_cursor> rows_;
-  std::string compared_;  // the name of the last version; a key's newest one comes first
-  bool is_wrong_ = false;
-};
 
 std::string_view name_in(std::string_view stored_version) {
   const auto rest = stored_version.substr(partition_bytes);
@@ -88,7 +32,7 @@ class stored_digest final : public kv::digest_view {
  public:
   stored_digest(std::shared_ptr<ordered_store> store, partition_id partition, std::string prefix, const present_index& index,
                 timestamp applied)
-      : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)), audit_(*store_, index, applied) {
+      : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)), audit_(*store_, prefix_, index, applied) {
     for (const auto f : digested_families)
       cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::at_length, stepping::with_gaps));
   }
@@ -112,7 +56,8 @@ class stored_digest final : public kv::digest_view {
       while (cursor.is_valid() || is_audit_behind(cursor)) {
         if (records++ >= records_max || bytes >= bytes_max) return std::nullopt;
         if (is_audit_behind(cursor)) {
-          if (const auto damage = audit_.pass()) return damaged(*damage);
+          if (const auto damage = audit_.pass(cursor.is_valid() ? name_in(cursor.key()) : std::string_view()))
+            return damaged(*damage);
           continue;
         }
         bytes += cursor.is_at_gap() ? gap_bytes : cursor.key().size() + cursor.value().size();

@@ -127,11 +127,11 @@ class data_store::view final : public kv::snapshot_view {
           continue;
         }
         const auto body = unseal(cursor.key(), cursor.value());
-        if (!body) return damaged(partition_, cursor.key().substr(partition_bytes), body.error().message);
+        if (!body) return damaged_key(partition_, cursor.key().substr(partition_bytes), body.error().message);
         out.records.push_back({static_cast<std::uint8_t>(number_of(place_)), std::string(cursor.key().substr(partition_bytes)), std::string(*body)});
         bytes += out.records.back().key.size() + body->size();
       }
-      if (auto damage = cursor.damage()) return damaged(partition_, {}, damage->message);
+      if (auto damage = cursor.damage()) return damaged_key(partition_, {}, damage->message);
     }
     out.records.push_back({static_cast<std::uint8_t>(applied_state_number), {}, messages::encode(applied_, applied_.level(level_->get()))});
     return piece{messages::encode(out, level_->get()), true};

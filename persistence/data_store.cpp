@@ -78,17 +78,13 @@ std::string data_store::session_key(std::uint64_t number) const {
   return key;
 }
 
-error data_store::damaged(partition_id partition, std::string_view key, const std::string& what) {
-  return {errc::data_corrupted, "partition " + std::to_string(partition.value) + ", key " + printable(key) + ": " + what};
-}
-
 void data_store::apply(const kv::applied_effects& effects) {
   KAHUNA_CHECK(effects.index == applied_.index + 1, effects.index, applied_.index);
   // Where there are sessions the cluster is at their level, also if this node has not heard of it.
   if (!changes_.has_begun() && (level_->get() >= kv::format_level_of_coordination || effects.sessions != nullptr)) begin_list();
   begin_index_if_due();
   if (!effects.are_versions_stored) {
-    if (effects.removals != nullptr) remove(*effects.removals);
+    if (effects.removals != nullptr) remove(*effects.removals, !effects.mutations->empty());
     put(*effects.mutations);
   }
   if (effects.transactions != nullptr) put(*effects.transactions);
@@ -118,7 +114,7 @@ std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
 }
 
 void data_store::store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) {
-  remove(removals);
+  remove(removals, !mutations.empty());
   put(mutations);
   unwritten_.keep_pace();
 }

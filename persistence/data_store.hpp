@@ -13,7 +13,7 @@
 //   change  what changed when (change_list.hpp)
 //   session partition:be32 number:be64 'S'              → session_part
 //           partition:be32 number:be64 'K' key          → timestamp: what hangs on it (kv::session_hold)
-//   index   the present keys (present_index.hpp)
+//   index   the newest version of each key (index/present_index.hpp)
 //
 // The last three are written from the first entry on that is applied while the cluster writes at their format level.
 //
@@ -42,9 +42,11 @@
 #include "persistence/change_list.hpp"
 #include "persistence/cold_reads.hpp"
 #include "persistence/fatal_handler.hpp"
+#include "persistence/index/present_index.hpp"
+#include "persistence/key_lookup.hpp"
 #include "persistence/ordered_store.hpp"
-#include "persistence/present_index.hpp"
 #include "persistence/record.hpp"
+#include "persistence/version_keys.hpp"
 #include "persistence/write_behind.hpp"
 
 namespace kahuna::persistence {
@@ -52,9 +54,6 @@ namespace kahuna::persistence {
 inline constexpr std::array replicated_families{family::main, family::window, family::transaction, family::change, family::session, family::index};
 // So many were there before format level 4.
 inline constexpr std::size_t first_replicated_families = 3;
-
-// Of a partition's number, with which its keys begin.
-inline constexpr std::size_t partition_bytes = 4;
 
 // What a gap of a cursor counts as, where the bytes of a step are bounded.
 inline constexpr std::size_t gap_bytes = 4 << 10;
@@ -108,11 +107,15 @@ class data_store final : public kv::partition_store {
   void limit_index(const index_limits& limits) { index_.limit(limits); }
   // Holds up the pieces of a snapshot while this returns true. It is asked before each piece.
   void hold_up_while(std::function<bool()> lacks_room) { lacks_room_ = std::move(lacks_room); }
+  // The build of the index leaves out the values while this returns true. It is asked before each slice.
+  void spare_disk_while(std::function<bool()> is_tight) { is_tight_ = std::move(is_tight); }
+  // All reads then search the versions.
+  void read_without_index() { reads_index_ = false; }
 
   read_attempt* attempt_reads(read_attempt* attempt) const override { return exchange_attempt(attempt); }
   result<std::optional<kv::version>> latest(std::string_view key) const override;
   result<kv::bounded_version> latest_within(std::string_view key, std::uint32_t value_bytes_max) const override;
-  fetch fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<kv::fetched_version> into) const override;
+  kv::attempted_version attempt_latest(std::string_view key, std::uint32_t value_bytes_max) const override;
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
   std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override;
   std::optional<error> walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,
@@ -128,7 +131,9 @@ class data_store final : public kv::partition_store {
   bool lists_all_expiries() const override { return changes_.has_begun() && !changes_.has_older_upto(); }
   void erase_old_changes() override;
   std::optional<error> tend_index() override;
-  bool is_building_index() const override { return index_.has_begun() && index_.built_upto().has_value(); }
+  std::optional<std::uint8_t> index_built_percent() const override {
+    return index_.building_after() != nullptr ? std::optional(built_percent_) : std::nullopt;
+  }
   timestamp next_indexed_expiry() const override { return index_.next_expiry(); }
   void apply(const kv::applied_effects& effects) override;
   void store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) override;
@@ -173,9 +178,8 @@ class data_store final : public kv::partition_store {
   bool is_empty_place(bool is_second) const;
   std::string window_key(std::uint64_t client) const;
   result<kv::client_window> decode_window(std::string_view key, std::string_view record) const;
-  std::string versions_key(std::string_view key) const;
   std::string transaction_key(char kind, const txn::transaction_id& id) const;
-  void remove(std::span<const kv::removal> removals);
+  void remove(std::span<const kv::removal> removals, bool has_writes);
   void put(std::span<const kv::mutation> mutations);
   void put(const kv::transaction_changes& changes);
   std::string session_key(std::uint64_t number) const;
@@ -183,18 +187,21 @@ class data_store final : public kv::partition_store {
   void erase_void_expiries();
   bool begin_list_at_rest();
   void begin_list();
-  static error damaged(partition_id partition, std::string_view key, const std::string& what);
-  error damaged(std::string_view key, const std::string& what) const { return damaged(partition_, key, what); }
+  error damaged(std::string_view key, const std::string& what) const { return damaged_key(partition_, key, what); }
 
   // --- data_index.cpp
   void begin_index_if_due();
   std::optional<error> build_index();
 
   // --- data_versions.cpp
-  // The stored keys of a key's versions.
-  key_range versions_of(std::string_view key) const;
-  std::unique_ptr<store_cursor> cursor_for(std::string_view key, const key_range& versions, reading how = reading::often) const;
-  result<kv::version> decode_version(std::string_view stored_key, std::string_view record) const;
+  key_lookup lookup_of(std::string_view key) const { return {partition_, prefix(), key, reads_index_ ? index_.reach_of(key) : index_reach::none}; }
+  // Calls `read` with the write_behind, or with the store itself if nothing of the key waits to be written.
+  template <class Read>
+  auto read_key(std::string_view key, const Read& read) const {
+    return unwritten_.may_hold(mark_of(key)) ? read(unwritten_) : read(*store_);
+  }
+  std::unique_ptr<store_cursor> cursor_for(std::string_view key, reading how = reading::often) const;
+  result<std::optional<kv::bounded_version>> newest_if_visible(std::string_view key, timestamp visible) const;
   std::optional<error> walk_after(const std::optional<kv::version_position>& from, store_cursor& cursor, const version_visitor& visit,
                                   std::optional<kv::version_position>* cut) const;
   struct seen_version {
@@ -202,19 +209,22 @@ class data_store final : public kv::partition_store {
     bool has_newer = false;  // which was created later
   };
   // From the beginning of a key's versions, where the cursor stands: the newest one that was created by then, if any.
-  result<seen_version> newest_created_by(timestamp visible, store_cursor& cursor, const std::string& versions_key) const;
+  result<seen_version> newest_created_by(timestamp visible, store_cursor& cursor, std::string_view key) const;
 
   std::shared_ptr<ordered_store> store_;
   partition_id partition_;
   fatal_handler fatal_;
   const shared_format_level* level_ = &newest_format_level;
   std::function<bool()> lacks_room_;
+  std::function<bool()> is_tight_;
+  bool reads_index_ = true;
   applied_state applied_;
   std::optional<applied_state> staged_;  // of the snapshot that is being staged, once it came
   write_behind unwritten_;
   change_list changes_;
   present_index index_{unwritten_, changes_};
   log_index tended_at_;          // the applied index at the last tend_index()
+  std::uint8_t built_percent_ = 0;  // of the index, as of the last slice
   std::size_t older_bytes_max_;  // read in a piece while older expiries are listed
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about

@@ -19,32 +19,13 @@ constexpr std::uint64_t erased_bytes_noted = 1 << 20;
 // Each change of a lock removes its small record, and measuring that in every file was a twentieth of what a lock cost. So one
 // of so many such entries is measured, and counts for all.
 constexpr std::uint64_t replacements_a_sample = 16;
-constexpr std::size_t sampled_removals_max = 64;         // in an entry; more are collected history
-constexpr std::size_t version_suffix_bytes = 1 + 8 + 1;  // NUL, revision, kind
+constexpr std::size_t sampled_removals_max = 64;  // in an entry; more are collected history
 
 // A seek costs about as much as so many steps over small versions, or one step over so many bytes.
 constexpr int linear_steps_max = 8;
 constexpr std::size_t linear_bytes_max = 1 << 10;
 // A walk may be cut after it has spent so many steps on history. An absent key counts as much as a seek.
 constexpr int history_steps_max = 2'000 * linear_steps_max;
-// A walk by the index looks up so many values singly, before it tries whether a cursor finds them by steps.
-constexpr std::size_t lookups_min = 16;
-
-void append_version(std::string& key, std::int64_t revision, bool is_tombstone) {
-  append_be64(key, ~static_cast<std::uint64_t>(revision));
-  key.push_back(is_tombstone ? 0 : 1);
-}
-
-std::size_t mark_of(std::string_view user_key) { return std::hash<std::string_view>()(user_key); }
-
-// The user's key inside a stored one; empty where it is none of ours. Only with one NUL, in its place, do stored keys order
-// as users' keys do, which walks rely on to come to an end.
-std::string_view user_key(std::string_view stored) {
-  if (stored.size() <= partition_bytes + version_suffix_bytes) return {};
-  const auto size = stored.size() - partition_bytes - version_suffix_bytes;
-  return stored.find('\0', partition_bytes) == partition_bytes + size ? stored.substr(partition_bytes, size)
-                                                                      : std::string_view();
-}
 
 // Keys have no NUL. So this is the least key that is greater, and it comes after all versions of the key.
 std::string behind(std::string_view key) { return std::string(key) + '\x01'; }
@@ -55,20 +36,6 @@ std::string bound_of(std::string_view bound) {
   return nul == std::string_view::npos ? std::string(bound) : behind(bound.substr(0, nul));
 }
 
-// Whether the cursor is at a version of this key. Passes the gaps among them.
-bool is_at_version(store_cursor& cursor, std::string_view versions_key) {
-  for (; cursor.is_valid() && cursor.key().starts_with(versions_key); cursor.next())
-    if (!cursor.is_at_gap()) return true;
-  return false;
-}
-
-// Returns the version that a row of the index describes, if a reader with this bound needs no more.
-std::optional<kv::bounded_version> version_in(const std::optional<index_row>& row, std::uint32_t value_bytes_max) {
-  if (!row) return std::nullopt;
-  kv::bounded_version found{row->version, static_cast<std::uint32_t>(row->value_bytes)};
-  return found.serves(value_bytes_max) ? std::optional(std::move(found)) : std::nullopt;
-}
-
 std::optional<error> damage_of(const store_cursor& cursor, partition_id partition) {
   const auto damage = cursor.is_valid() ? std::nullopt : cursor.damage();
   if (!damage) return std::nullopt;
@@ -77,29 +44,14 @@ std::optional<error> damage_of(const store_cursor& cursor, partition_id partitio
 
 }  // namespace
 
-std::string data_store::versions_key(std::string_view key) const {
-  auto stored = prefix();
-  stored.reserve(partition_bytes + key.size() + version_suffix_bytes);
-  stored.append(key).push_back('\0');
-  return stored;
-}
-
-key_range data_store::versions_of(std::string_view key) const {
-  key_range versions{versions_key(key), {}};
-  versions.to.reserve(versions.from.size() + version_suffix_bytes);
-  versions.to.append(versions.from).append(version_suffix_bytes - 1, '\xff');
-  return versions;
-}
-
 // --- writing ------------------------------------------------------------------------------------------------------
 
 void data_store::put(std::span<const kv::mutation> mutations) {
   // An index shows that the cluster has its level, also if this node has not heard of it. A version must not lack a field that
   // its row has.
-  const auto written_at = std::max(level(), index_.has_begun() ? format_level_of_index : format_level_first);
+  const auto written_at = std::max(level(), index_.level());
   for (const auto& mutation : mutations) {
-    auto key = versions_key(mutation.key);
-    append_version(key, mutation.version.revision, mutation.version.is_tombstone);
+    const auto key = version_key(prefix(), mutation.key, mutation.version.revision, mutation.version.is_tombstone);
     auto record = encode_record(key, mutation.version, written_at);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
   }
@@ -107,9 +59,9 @@ void data_store::put(std::span<const kv::mutation> mutations) {
 }
 
 // The versions of a key that go together are one place on disk.
-void data_store::remove(std::span<const kv::removal> removals) {
+void data_store::remove(std::span<const kv::removal> removals, bool has_writes) {
   if (removals.empty()) return;
-  index_.note_removed(removals);
+  index_.note_removed(removals, has_writes);
   const auto is_replaced = [](const kv::removal& removal) { return kv::is_without_history(removal.key); };
   const auto weight =
       removals.size() <= sampled_removals_max && std::ranges::all_of(removals, is_replaced) ? replacements_a_sample : 1;
@@ -117,20 +69,16 @@ void data_store::remove(std::span<const kv::removal> removals) {
   std::vector<key_range> places;
   const std::string* last_key = nullptr;
   for (const auto& removal : removals) {
-    auto key = versions_key(removal.key);
-    append_version(key, removal.revision, removal.is_tombstone);
+    const auto key = version_key(prefix(), removal.key, removal.revision, removal.is_tombstone);
     unwritten_.erase(family::main, key, mark_of(removal.key));
     if (!is_measured) continue;
     // Up to the next older version: a range is measured by the blocks in which it begins and ends, and a large value is one
     // alone.
-    auto behind = versions_key(removal.key);
-    if (removal.revision > 0)
-      append_version(behind, removal.revision - 1, true);
-    else
-      behind.back() = '\x01';
-    if (last_key == nullptr || *last_key != removal.key) places.push_back({key, behind});
+    const auto end =
+        removal.revision > 0 ? version_key(prefix(), removal.key, removal.revision - 1, true) : prefix() + behind(removal.key);
+    if (last_key == nullptr || *last_key != removal.key) places.push_back({key, end});
     places.back().from = std::min(places.back().from, key);
-    places.back().to = std::max(places.back().to, behind);
+    places.back().to = std::max(places.back().to, end);
     last_key = &removal.key;
   }
   const auto bytes = is_measured ? store_->file_bytes_of(places) * weight : 0;
@@ -148,91 +96,74 @@ void data_store::remove(std::span<const kv::removal> removals) {
 
 // --- one key ------------------------------------------------------------------------------------------------------
 
-result<kv::version> data_store::decode_version(std::string_view stored_key, std::string_view record) const {
-  if (user_key(stored_key).empty()) return damaged(stored_key, "no version of a key is stored so");
-  auto version = decode_record<kv::version>(stored_key, record);
-  if (!version) return damaged(user_key(stored_key), version.error().message);
-  return version;
-}
-
-std::unique_ptr<store_cursor> data_store::cursor_for(std::string_view key, const key_range& versions, reading how) const {
-  // A single step over the erased history of large values could take so long that the disk would count as hanging.
-  return unwritten_.may_hold(mark_of(key)) ? unwritten_.cursor(family::main, versions, how, stepping::with_gaps)
-                                           : store_->cursor(family::main, versions, how, stepping::with_gaps);
+std::unique_ptr<store_cursor> data_store::cursor_for(std::string_view key, reading how) const {
+  return read_key(key, [&](const auto& source) {
+    return source.cursor(family::main, versions_of(prefix(), key), how, stepping::with_gaps);
+  });
 }
 
 result<std::optional<kv::version>> data_store::latest(std::string_view key) const {
-  const auto versions = versions_of(key);
-  const auto cursor = cursor_for(key, versions);
-  cursor->seek(versions.from);
-  if (!is_at_version(*cursor, versions.from)) {
-    if (auto damage = cursor->damage()) return damaged(key, damage->message);
-    return std::optional<kv::version>();
-  }
-  auto version = decode_version(cursor->key(), cursor->value());
-  if (!version) return version.error();
-  return std::optional(std::move(*version));
+  auto found = latest_within(key, kv::any_value_bytes);
+  if (!found) return found.error();
+  return std::move(found->newest);
 }
 
 result<kv::bounded_version> data_store::latest_within(std::string_view key, std::uint32_t value_bytes_max) const {
-  if (value_bytes_max != kv::any_value_bytes && index_.has_begun()) {
-    const auto row =
-        unwritten_.may_hold(mark_of(key)) ? index_.find(key) : present_index::find_in(*store_, index_.stored_key(key));
-    if (!row) return damaged(key, row.error().message);
-    if (auto enough = version_in(*row, value_bytes_max)) return std::move(*enough);
-  }
-  auto newest = latest(key);
-  if (!newest) return newest.error();
-  return kv::bounded_version{std::move(*newest)};
+  return read_key(key, [&](const auto& source) { return lookup_of(key).newest(source, value_bytes_max); });
 }
 
-// Other threads cannot see what is not written yet. The key's next reader reports damage.
-fetch data_store::fetch_latest(std::string_view key, std::uint32_t value_bytes_max,
-                               std::shared_ptr<kv::fetched_version> into) const {
-  if (unwritten_.may_hold(mark_of(key)) && !KAHUNA_PLANTED("cold.fetch_misses_unwritten_version")) return nullptr;
-  auto row_key = value_bytes_max != kv::any_value_bytes && index_.has_begun() ? index_.stored_key(key) : std::string();
-  return [store = store_.get(), row_key = std::move(row_key), versions = versions_of(key), value_bytes_max,
-          into = std::move(into)] {
-    if (!row_key.empty()) {
-      const auto row = present_index::find_in(*store, row_key);
-      if (!row) return;
-      if (auto enough = version_in(*row, value_bytes_max)) {
-        *into = {true, std::move(*enough)};
-        return;
-      }
-    }
-    const auto cursor = store->cursor(family::main, versions, reading::often, stepping::with_gaps);
-    cursor->seek(versions.from);
-    if (!is_at_version(*cursor, versions.from)) {
-      into->is_known = !cursor->damage();
-    } else if (auto version = decode_record<kv::version>(cursor->key(), cursor->value())) {
-      *into = {!user_key(cursor->key()).empty(), {std::move(*version)}};
-    }
-  };
+// The key's next reader reports damage.
+kv::attempted_version data_store::attempt_latest(std::string_view key, std::uint32_t value_bytes_max) const {
+  read_attempt attempt(*this);
+  auto lookup = lookup_of(key);
+  auto row = read_key(key, [&](const auto& source) { return lookup.row(source, value_bytes_max); });
+  if (row)
+    if (auto found = read_key(key, [&](const auto& source) { return lookup.newest(source, *row, value_bytes_max); }))
+      return {std::move(*found)};
+  if (!attempt.has_missed()) return {};
+  // Other threads cannot see what is not written yet.
+  if (unwritten_.may_hold(mark_of(key)) && !KAHUNA_PLANTED("cold.fetch_misses_unwritten_version"))
+    return {.rest = [missed = std::move(attempt.missed)] {
+      for (const auto& fetch : missed) fetch();
+      return std::optional<kv::bounded_version>();
+    }};
+  return {
+      .rest = [&store = *store_, lookup = std::move(lookup), key = std::string(key), row = std::move(row), value_bytes_max] {
+        const key_lookup own{lookup.partition, lookup.prefix, key, lookup.reach};
+        auto found = row ? own.newest(store, *row, value_bytes_max) : own.newest(store, value_bytes_max);
+        return found ? std::optional(std::move(*found)) : std::nullopt;
+      }};
 }
 
 result<std::optional<kv::version>> data_store::at_revision(std::string_view key, std::int64_t revision) const {
-  auto stored_key = versions_key(key);
-  append_version(stored_key, revision, false);
-  const auto record =
-      unwritten_.may_hold(mark_of(key)) ? unwritten_.get(family::main, stored_key) : store_->get(family::main, stored_key);
-  if (!record) return damaged(key, record.error().message);
-  if (!*record) return std::optional<kv::version>();
-  auto version = decode_version(stored_key, **record);
-  if (!version) return version.error();
-  return std::optional(std::move(*version));
+  return read_key(key, [&](const auto& source) { return lookup_of(key).exact(source, revision, false); });
+}
+
+// Returns nullopt if the index does not tell.
+result<std::optional<kv::bounded_version>> data_store::newest_if_visible(std::string_view key, timestamp visible) const {
+  return read_key(key, [&](const auto& source) -> result<std::optional<kv::bounded_version>> {
+    const auto lookup = lookup_of(key);
+    auto row = lookup.row(source, kv::any_value_bytes);
+    if (!row) return row.error();
+    if (*row ? (*row)->version.created > visible : lookup.reach != index_reach::all)
+      return std::optional<kv::bounded_version>();
+    auto found = lookup.newest(source, std::move(*row), kv::any_value_bytes);
+    if (!found) return found.error();
+    return std::optional(std::move(*found));
+  });
 }
 
 // Linear for a while; then, where many are newer, by bisection: stamps rise with revisions. So a list that reads a moment that
 // is past is not held up by a key that is written all the time.
 result<data_store::seen_version> data_store::newest_created_by(timestamp visible, store_cursor& cursor,
-                                                               const std::string& versions_key) const {
+                                                               std::string_view key) const {
+  const auto versions = versions_key(prefix(), key);
   seen_version seen;
   std::int64_t high = kv::no_revision;  // of the last invisible one
   // Stops at the first visible one of the next few.
   const auto look_at_next = [&](int steps_max) -> std::optional<error> {
-    for (; steps_max > 0 && is_at_version(cursor, versions_key); --steps_max, cursor.next()) {
-      auto version = decode_version(cursor.key(), cursor.value());
+    for (; steps_max > 0 && is_at_version(cursor, versions); --steps_max, cursor.next()) {
+      auto version = decode_version(partition_, cursor.key(), cursor.value());
       if (!version) return version.error();
       if (version->created <= visible) {
         seen.version = std::move(*version);
@@ -244,19 +175,15 @@ result<data_store::seen_version> data_store::newest_created_by(timestamp visible
     return std::nullopt;
   };
   if (auto damage = look_at_next(linear_steps_max)) return *damage;
-  if (seen.version || !is_at_version(cursor, versions_key)) return seen;
+  if (seen.version || !is_at_version(cursor, versions)) return seen;
 
-  const auto seek = [&](std::int64_t revision) {
-    auto place = versions_key;
-    append_version(place, revision, true);
-    cursor.seek(place);
-  };
+  const auto seek = [&](std::int64_t revision) { cursor.seek(version_key(prefix(), key, revision, true)); };
   // The first version at or below `low` is visible, or there is none; the first at or below `high` is not.
   for (std::int64_t low = kv::no_revision; low + 1 < high;) {
     const auto middle = std::midpoint(low, high);
     seek(middle);
-    if (is_at_version(cursor, versions_key)) {
-      auto version = decode_version(cursor.key(), cursor.value());
+    if (is_at_version(cursor, versions)) {
+      auto version = decode_version(partition_, cursor.key(), cursor.value());
       if (!version) return version.error();
       (version->created <= visible ? low : high) = middle;
     } else {
@@ -277,11 +204,17 @@ class data_store::walker {
  public:
   walker(const data_store& store, const kv::key_walk& asked)
       : store_(store), asked_(asked), prefix_(store.prefix()), keys_{bound_of(asked.range.from), bound_of(asked.range.to)} {
-    if (asked.live_at_ms && !is_one_key() && store.index_.covers(asked.visible, *asked.live_at_ms))
+    if (asked.live_at_ms && !is_one_key() && store.reads_index_ && store.index_.covers(asked.visible, *asked.live_at_ms))
       indexed_.emplace(store.index_, keys_, asked);
   }
 
   std::optional<error> run(const visitor& visit) {
+    if (is_one_key()) {
+      const auto found = store_.newest_if_visible(keys_.from, asked_.visible);
+      if (!found) return found.error();
+      if (*found && (*found)->newest) visit(keys_.from, &*(*found)->newest);
+      if (*found) return std::nullopt;
+    }
     while (keys_.to.empty() || keys_.from < keys_.to) {
       const auto seen = indexed_ ? read_indexed() : read_next();
       if (!seen && indexed_ && current_attempt() != nullptr) look_ahead();
@@ -339,10 +272,11 @@ class data_store::walker {
     }
     if (!row) return std::optional(seen_version{});
     if (asked_.omits_values || !row->version.is_live(*asked_.live_at_ms)) {
-      note_omitted(row->value_bytes);
+      note_omitted(row->value_bytes - row->version.value.size());
       return std::optional(seen_version{row->version});
     }
-    auto version = read_version(row->version.revision);
+    if (row->has_value()) return std::optional(seen_version{row->version});
+    auto version = store_.at_revision(key(), row->version.revision);
     if (!version) return version.error();
     if (!*version) return store_.damaged(key(), "the index of present keys names a version that is not stored");
     return std::optional(seen_version{std::move(*version)});
@@ -356,7 +290,7 @@ class data_store::walker {
       const auto found = keys_.to.empty() || keys_.from < keys_.to ? indexed_->next(keys_) : nullptr;
       if (!found || *found == nullptr) return;
       if (const auto& row = (*found)->row) {
-        static_cast<void>(store_.at_revision((*found)->key, row->version.revision));
+        if (!row->has_value()) static_cast<void>(store_.at_revision((*found)->key, row->version.revision));
         ahead.count(row->value_bytes);
       }
       pass((*found)->key);
@@ -367,31 +301,6 @@ class data_store::walker {
     if (asked_.omitted_bytes != nullptr) *asked_.omitted_bytes = bytes;
   }
 
-  // A lookup reads only the file that has the version. But where keys have little history, the steps of a cursor are cheaper.
-  // So the cursor is tried after some lookups, and after twice as many whenever it has met history.
-  result<std::optional<kv::version>> read_version(std::int64_t revision) {
-    if (asked_.is_reversed || ++values_read_ <= lookups_) return store_.at_revision(key(), revision);
-    auto place = versions_;
-    append_version(place, revision, false);
-    const auto is_at_record = [&] { return cursor_->is_valid() && !cursor_->is_at_gap(); };
-    if (values_read_ == lookups_ + 1) {
-      if (!cursor_) cursor_ = store_.unwritten_.cursor(family::main, stored_keys(), reading::often, stepping::with_gaps);
-      cursor_->seek(place);
-    } else {
-      cursor_->next();
-      for (std::size_t bytes = 0; is_at_record() && cursor_->key() < place && bytes <= linear_bytes_max; cursor_->next())
-        bytes += cursor_->key().size() + cursor_->value().size();
-    }
-    if (!is_at_record() || cursor_->key() != place) {
-      lookups_ = values_read_ > 2 * lookups_ ? lookups_min : 2 * lookups_;
-      values_read_ = 0;
-      return store_.at_revision(key(), revision);
-    }
-    auto version = store_.decode_version(place, cursor_->value());
-    if (!version) return version.error();
-    return std::optional(std::move(*version));
-  }
-
   // Goes to the next key that has versions. Returns nothing at the end of the walk.
   result<std::optional<seen_version>> read_next() {
     cursor_ ? move_on() : open();
@@ -400,7 +309,7 @@ class data_store::walker {
       set_key(user_key(cursor_->key()));
       if (key().empty()) return store_.damaged(cursor_->key(), "no version of a key is stored so");
       if (asked_.is_reversed) seek(versions_);
-      auto seen = store_.newest_created_by(asked_.visible, *cursor_, versions_);
+      auto seen = store_.newest_created_by(asked_.visible, *cursor_, key());
       if (!seen) return seen.error();
       found = std::move(*seen);
     }
@@ -413,8 +322,8 @@ class data_store::walker {
   }
 
   void open() {
-    const auto stored = is_one_key() ? store_.versions_of(keys_.from) : stored_keys();
-    cursor_ = is_one_key() ? store_.cursor_for(keys_.from, stored)
+    const auto stored = stored_keys();
+    cursor_ = is_one_key() ? store_.cursor_for(keys_.from)
                            : store_.unwritten_.cursor(family::main, stored, reading::often, stepping::with_gaps);
     asked_.is_reversed ? cursor_->seek_before(stored.to) : cursor_->seek(stored.from);
   }
@@ -445,8 +354,6 @@ class data_store::walker {
   std::int64_t history_steps_ = 0;
   std::size_t keys_read_ = 0;
   std::optional<present_index::reader> indexed_;
-  std::size_t lookups_ = lookups_min;  // before the cursor is tried
-  std::size_t values_read_ = 0;        // since it has last failed
 };
 
 std::optional<error> data_store::walk_range(const kv::key_walk& asked, const visitor& visit) const {
@@ -455,14 +362,13 @@ std::optional<error> data_store::walk_range(const kv::key_walk& asked, const vis
 
 std::optional<error> data_store::walk_after(const std::optional<kv::version_position>& from, store_cursor& cursor,
                                             const version_visitor& visit, std::optional<kv::version_position>* cut) const {
-  auto place = from ? versions_key(from->key) : prefix();
-  if (from) append_version(place, from->revision, from->is_tombstone);
+  const auto place = from ? version_key(prefix(), from->key, from->revision, from->is_tombstone) : prefix();
   cursor.seek(place);
   if (cursor.is_valid() && cursor.key() == place) cursor.next();
   for (; cursor.is_valid(); cursor.next()) {
     const auto stored = cursor.key();
     if (!cursor.is_at_gap()) {
-      auto version = decode_version(stored, cursor.value());
+      auto version = decode_version(partition_, stored, cursor.value());
       if (!version) return version.error();
       if (!visit(user_key(stored), *version)) break;
     } else if (cut != nullptr && cursor.is_spent() && !user_key(stored).empty()) {
@@ -481,7 +387,7 @@ std::optional<error> data_store::walk_versions(const std::optional<kv::version_p
 }
 
 std::optional<error> data_store::walk_history(const kv::version_position& from, const version_visitor& visit) const {
-  return walk_after(from, *cursor_for(from.key, versions_of(from.key), reading::once), visit, nullptr);
+  return walk_after(from, *cursor_for(from.key, reading::once), visit, nullptr);
 }
 
 }  // namespace kahuna::persistence

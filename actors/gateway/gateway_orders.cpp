@@ -41,6 +41,7 @@ messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_r
     const auto own = std::find_if(status.partitions.begin(), status.partitions.end(),
                                   [&](const partition_status& p) { return p.partition == replica.partition; });
     if (own == status.partitions.end()) continue;
+    reply.replicas.back().index_built_percent = own->figures.index_built_percent;
     reply.replicas.back().mode = own->figures.mode;
     reply.replicas.back().backups = own->figures.backups;
     reply.replicas.back().digest = own->figures.digest;

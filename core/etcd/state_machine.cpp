@@ -135,19 +135,20 @@ void state_machine::begin(instant now) {
   // Clients could not renew leases while there was no leader, so each lease gets its whole time.
   silence_.begin(now);
   std::optional<error> damage;
-  const auto unread = store_.walk_keys(lease_prefix, {}, any_time, [&](std::string_view name, const kv::version* v) {
-    const auto id = lease_of_name(name.substr(lease_prefix.size()));
-    std::uint64_t ttl = 0;
-    auto value = v != nullptr ? v->value.view() : std::string_view();
-    if (!id || !protobuf::field_reader::take_varint(value, ttl)) {
-      damage = damaged(name);
-      return kv::version_reader::step{kv::version_reader::walk::stop, {}};
-    }
-    leases_[*id].ttl = static_cast<std::int64_t>(ttl);
-    const auto left = std::chrono::seconds(KAHUNA_PLANTED("etcd.leases_end_with_their_leader") ? 0 : ttl);
-    silence_.heard(static_cast<std::uint64_t>(*id), left, now);
-    return kv::version_reader::step{};
-  });
+  const auto unread = store_.walk_range(
+      present_names(range_of_prefix(std::string(lease_prefix))), [&](std::string_view name, const kv::version* v) {
+        const auto id = lease_of_name(name.substr(lease_prefix.size()));
+        std::uint64_t ttl = 0;
+        auto value = v != nullptr ? v->value.view() : std::string_view();
+        if (!id || !protobuf::field_reader::take_varint(value, ttl)) {
+          damage = damaged(name);
+          return kv::version_reader::step{kv::version_reader::walk::stop, {}};
+        }
+        leases_[*id].ttl = static_cast<std::int64_t>(ttl);
+        const auto left = std::chrono::seconds(KAHUNA_PLANTED("etcd.leases_end_with_their_leader") ? 0 : ttl);
+        silence_.heard(static_cast<std::uint64_t>(*id), left, now);
+        return kv::version_reader::step{};
+      });
   if (damage || unread) host_.fail(damage ? *damage : *unread);
 }
 

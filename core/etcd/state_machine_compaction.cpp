@@ -108,12 +108,23 @@ std::optional<error> state_machine::find_compacted(std::uint64_t now_ms, const r
         ++looked_at;
         const auto name = stored_name(change.key);
         note_reached();
-        const auto before = first_after(store_, {name, revision, false});
-        if (!before && !attempt.has_missed()) return before.error();
-        if (before) value_bytes = *before ? (*before)->value.size() : 0;
-        bytes += 2 * name.size() + value_bytes;
-        if (before && *before) remove({name, (*before)->revision, (*before)->is_tombstone});
-        if (!change.is_delete || are_put_again[done]) continue;
+        const bool is_last = change.is_delete && !are_put_again[done];
+        // A restore skips the sweep over earlier revisions. So a key may have more versions, which its tombstone must outlast.
+        std::size_t older = 0;
+        bool has_more = false;
+        const auto unread = store_.walk_history({name, revision, false}, [&](std::string_view, const kv::version& before) {
+          has_more = older++ != 0 && bytes >= swept_bytes_max;
+          if (has_more) return false;
+          value_bytes = before.value.size();
+          bytes += 2 * name.size() + value_bytes;
+          remove({name, before.revision, before.is_tombstone});
+          return is_last;
+        });
+        if (unread && !attempt.has_missed()) return unread;
+        if (older == 0 && !unread) value_bytes = 0;
+        if (older == 0) bytes += 2 * name.size() + value_bytes;
+        if (has_more) break;
+        if (!is_last) continue;
         // A txn may have put it first.
         remove({name, revision, false});
         remove({name, revision, true});
@@ -143,7 +154,7 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
     if (damage && !attempt.has_missed()) step = {before};
     return damage;
   });
-  if (step.reached.swept == before.swept && step.reached.swept_changes == before.swept_changes) return;
+  if (step.removals.empty() && step.reached.swept == before.swept && step.reached.swept_changes == before.swept_changes) return;
   // In an entry of its own: removals must name applied versions only.
   host_.close_batch();
   compact_to(step.reached, host_.next_stamp({}));

@@ -58,7 +58,8 @@ std::optional<error> state_machine::read_keys_of_lease(std::int64_t id, const la
   const auto keys_max = host_.view().slice_keys;
   std::vector<std::string> marked;
   std::string last;
-  const kv::key_walk marks{.range = kv::keys_between(prefix, found.after), .visible = any_time, .cut = &last};
+  auto marks = present_names(kv::keys_between(prefix, found.after));
+  marks.cut = &last;
   const auto unread = store_.walk_range(marks, [&](std::string_view name, const kv::version*) {
     marked.push_back(key_of_stored(name.substr(prefix.size())));
     if (marked.size() < keys_max) return kv::version_reader::step{};
@@ -90,13 +91,15 @@ result<std::vector<std::string>> state_machine::outer_keys_of_lease(std::int64_t
   std::string first, last;
   std::uint64_t marks = 0;
   using walk = kv::version_reader::walk;
-  auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
+  auto all = present_names(range_of_prefix(prefix));
+  auto unread = store_.walk_range(all, [&](std::string_view name, const kv::version*) {
     if (marks++ == 0) first = name.substr(prefix.size());
     return kv::version_reader::step{marks > count ? walk::stop : walk::next, {}};
   });
   if (unread) return *unread;
   if (marks <= count) return std::vector<std::string>();
-  unread = store_.walk_range({range_of_prefix(prefix), any_time, true}, [&](std::string_view name, const kv::version*) {
+  all.is_reversed = true;
+  unread = store_.walk_range(all, [&](std::string_view name, const kv::version*) {
     last = name.substr(prefix.size());
     return kv::version_reader::step{walk::stop, {}};
   });

@@ -74,12 +74,9 @@ std::optional<error> stored_state::walk_stamped(std::string_view first, std::str
 std::optional<error> stored_state::walk_present(std::string_view first, std::string_view end, bool omits_values,
                                                 const version_visitor& visit, std::string* cut) const {
   std::string passed;
-  // These keys have no expiry.
-  const kv::key_walk asked{.range = stored_range(first, end),
-                           .visible = visible_,
-                           .live_at_ms = may_use_index_ ? std::optional(UINT64_MAX) : std::nullopt,
-                           .cut = cut != nullptr ? &passed : nullptr,
-                           .omits_values = omits_values};
+  auto asked = present_names(stored_range(first, end), visible_);
+  asked.cut = cut != nullptr ? &passed : nullptr;
+  asked.omits_values = omits_values;
   auto unread = versions_.walk_range(asked, [&](std::string_view name, const kv::version* newest) {
     const bool goes_on = newest == nullptr || newest->is_tombstone || visit(name, *newest);
     return kv::version_reader::step{goes_on ? walk::next : walk::stop, {}};
@@ -115,7 +112,8 @@ std::optional<error> stored_state::find_each(const std::vector<std::string>& key
     if (damage || wanted == keys.end()) return kv::version_reader::step{walk::stop, {}};
     return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
   };
-  const auto unread = versions_.walk_range({stored_range(keys.front(), keys.back() + '\0'), visible_}, visit_wanted);
+  const auto unread =
+      versions_.walk_range(present_names(stored_range(keys.front(), keys.back() + '\0'), visible_), visit_wanted);
   return damage ? damage : unread;
 }
 

@@ -16,12 +16,16 @@ namespace kahuna::etcd {
 
 inline constexpr timestamp any_time{~std::uint64_t{0}};
 
+// A walk that follows the index. These names have no expiry.
+inline kv::key_walk present_names(key_range range, timestamp visible = any_time) {
+  return {.range = std::move(range), .visible = visible, .live_at_ms = UINT64_MAX};
+}
+
 // The state as of a stamp, `visible`.
 class stored_state final : public key_state {
  public:
   // `versions` must outlive this.
-  stored_state(const kv::version_reader& versions, timestamp visible, bool may_use_index = true)
-      : versions_(versions), visible_(visible), may_use_index_(may_use_index) {}
+  stored_state(const kv::version_reader& versions, timestamp visible) : versions_(versions), visible_(visible) {}
 
   result<std::optional<key_value>> find(std::string_view key) const override;
   using key_state::walk;
@@ -42,7 +46,6 @@ class stored_state final : public key_state {
 
   const kv::version_reader& versions_;
   timestamp visible_;
-  bool may_use_index_;
 };
 
 // The keys that each revision changed. Records follow each other without gaps.

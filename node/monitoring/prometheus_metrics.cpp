@@ -179,7 +179,9 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
   each("kahuna_versions_collected_total", "Old versions that were taken away.", MetricType::Counter,
        [](const figures& f) { return f.versions_collected; });
   each("kahuna_index_building", "1 while this node builds the index of the present keys.", MetricType::Gauge,
-       [](const figures& f) { return f.is_building_index ? 1 : 0; });
+       [](const figures& f) { return f.index_built_percent ? 1 : 0; });
+  each("kahuna_index_built_ratio", "About how much of the index this node has built, from 0 to 1.", MetricType::Gauge,
+       [](const figures& f) { return f.index_built_percent.value_or(100) / 100.0; });
   each("kahuna_takes_data", "0 where the disks of most nodes that hold the partition are full.", MetricType::Gauge,
        [](const figures& f) { return f.takes_data ? 1 : 0; });
   each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring, 3 standby, 4 closed for a move; the last three refuse clients.", MetricType::Gauge,
@@ -201,9 +203,9 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
        [](const figures& f) { return f.lock_waiters; });
   each("kahuna_waiting_watches", "Requests that wait for a change of a key.", MetricType::Gauge,
        [](const figures& f) { return f.waiting_watches; });
-  each("kahuna_changes_told_total", "Changes that were told to those who watch.", MetricType::Counter,
+  each("kahuna_changes_told_total", "Changes that were delivered to watchers.", MetricType::Counter,
        [](const figures& f) { return f.changes_told; });
-  each("kahuna_sessions", "Sessions on which something hangs in the partition.", MetricType::Gauge,
+  each("kahuna_sessions", "Sessions that have keys or locks in the partition.", MetricType::Gauge,
        [](const figures& f) { return f.sessions; });
   each("kahuna_sessions_lost_total", "Those that ended because their client fell silent, by partition.", MetricType::Counter,
        [](const figures& f) { return f.sessions_lost; });

@@ -103,6 +103,8 @@ std::optional<start_failure> stopped_node::open_partitions() {
     if (!*held) continue;
     auto store = persistence::data_store::open(directory_->data(), id, die);
     if (!store) return damage(store.error());
+    // The index may be the damaged part.
+    (*store)->read_without_index();
     partitions_.push_back({id, {}, {}, {}});
     stores_.push_back(std::move(*store));
   }
@@ -164,8 +166,7 @@ result<stopped_node::etcd_keys> stopped_node::read_etcd() const {
                                key.lease, lease != leases.end() ? lease->second : 0, modified.value});
       return true;
     };
-    // The index may be the damaged part.
-    damage = etcd::stored_state(store, etcd::any_time, false).walk_stamped({}, {}, add_key, nullptr);
+    damage = etcd::stored_state(store, etcd::any_time).walk_stamped({}, {}, add_key, nullptr);
     if (damage) return std::move(*damage);
   }
   return found;

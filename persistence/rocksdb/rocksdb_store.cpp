@@ -72,6 +72,8 @@ constexpr std::size_t buffers_of_first_level = 8;
 constexpr std::size_t files_merged_max = 10;
 // A shortened log frees its space only when this many new files are merged. RocksDB's 4 would take over 300 MiB for 90 MiB of entries.
 constexpr std::size_t newest_log_files_merged = 3;
+// The present does not search the versions, so they are merged later than the other families, and thus rewritten less often.
+constexpr int newest_version_files_merged = 16;
 
 // While RocksDB itself merges some of the files that are to be merged, the others wait; for so long at a time, and not longer than a minute.
 constexpr std::chrono::milliseconds compaction_pause{100};
@@ -83,7 +85,7 @@ constexpr int threads_of_each_kind = 2;
 // Writes wait while so many memtables of a family are full and not flushed. The store lags with one less.
 constexpr int memtables_max = 3;
 // The data lags, or its writes wait, with so many files on level 0. A follower cannot slow its leader down, so it needs the leeway.
-constexpr std::uint64_t files_lagging = 20, files_max = 64;
+constexpr std::uint64_t files_lagging = 32, files_max = 64;
 
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
@@ -378,9 +380,14 @@ class rocksdb_store final : public ordered_store {
         if (!failure) failure = merge(family, compaction_plan(files_of(family), std::nullopt));
     // One list of files serves all parts. Otherwise each part would merge level 1 again, with the writes that have come meanwhile.
     auto* const main = families_.find(family::main);
+    auto* const index = families_.find(family::index);
     const auto found = files_of(main);
+    const auto rows = index != nullptr ? files_of(index) : rocksdb::ColumnFamilyMetaData();
     for (auto& part : due) {
       if (!failure) failure = merge(main, compaction_plan(found, part.range));
+      // The index has had copies of the erased values.
+      const auto partition = range_of_prefix(part.range.from.substr(0, tombstone_space::prefix_bytes));
+      if (!failure && index != nullptr) failure = merge(index, compaction_plan(rows, partition));
       if (failure) note_erased(std::move(part.range), part.bytes);
     }
     return failure;
@@ -446,10 +453,17 @@ class rocksdb_store final : public ordered_store {
 
   store_pressure measure_pressure() const {
     if (settings_.kept == journal::own) return store_pressure::none;
-    std::uint64_t memtables = 0;
-    db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &memtables);
-    // Waiting does not help files that there is no room to merge.
-    const auto files = newest_.lack_room() ? 0 : newest_.count(families_.find(family::main));
+    std::uint64_t memtables = 0, files = 0;
+    // While the index is being built, it may be the only family that is written.
+    for (const auto f : {family::main, family::index}) {
+      auto* const place = families_.find(f);
+      std::uint64_t full = 0;
+      if (place == nullptr) continue;
+      db_->GetIntProperty(place, rocksdb::DB::Properties::kNumImmutableMemTable, &full);
+      memtables = std::max(memtables, full);
+      // Waiting does not help files that there is no room to merge.
+      if (!newest_.lack_room()) files = std::max(files, newest_.count(place));
+    }
     auto found = store_pressure::none;
     if (memtables + 1 >= memtables_max || files >= files_lagging) found = store_pressure::lagging;
     if (memtables >= memtables_max || files >= files_max) found = store_pressure::full;
@@ -630,6 +644,8 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
     table.block_size_deviation = 75;
     // With the exact last key of each block in the index, a seek does not read the value before its key.
     table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
+    // A large value has an entry of its own there, which takes less than half the space if it shares its key's beginning.
+    table.index_block_restart_interval = 16;
     // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
     options.compression_per_level.assign(young_levels, rocksdb::kNoCompression);
     options.compression_per_level.push_back(rocksdb::kLZ4Compression);
@@ -641,6 +657,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
   options.target_file_size_base = buffers_a_file * unit_bytes;
   options.max_bytes_for_level_base = buffers_of_first_level * unit_bytes;
+  if (settings.kept == journal::none && f == family::main) options.level0_file_num_compaction_trigger = newest_version_files_merged;
   if (f == family::index) {
     options.table_properties_collector_factories.push_back(
         rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));

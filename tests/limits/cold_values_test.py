@@ -84,7 +84,7 @@ def restart(cluster: Cluster) -> None:
         node.process.wait()
         node.start()
     for node in cluster.nodes:
-        wait_for(f"{node.name} to be ready", node.is_ready)
+        node.wait_until_ready()
 
 
 def empty_page_cache(cluster: Cluster) -> None:
@@ -164,6 +164,15 @@ class OneNode(unittest.TestCase):
         empty_page_cache(self.cluster)
         with ThreadPoolExecutor(64) as callers:
             self.assertTrue(all(callers.map(get, [self.names[at:at + 4] for at in range(KEYS)])))
+        self.assertEqual(self.cluster.faults(), [])
+
+    def test_abandoned_gets_give_their_memory_back(self) -> None:
+        names = self.names[:12_000_000 // VALUE_BYTES]
+        for _ in range(20):
+            empty_page_cache(self.cluster)
+            with Connection(self.cluster.nodes[0].redis_port) as connection:
+                connection.send([["MGET", *names]])
+        wait_for("a whole answer", lambda: not isinstance(ask(self.redis, "MGET", *names), Error))
         self.assertEqual(self.cluster.faults(), [])
 
     def test_mget(self) -> None:

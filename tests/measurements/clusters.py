@@ -125,6 +125,7 @@ class Cluster:
 
     def __init__(self, build: str, nodes: int = 3, arguments: Sequence[object] = (), network: Network = Network()) -> None:
         self.build = build
+        self.peers = build  # the folder of the load programs
         self.nodes = nodes
         self.arguments = arguments
         self.network = network
@@ -277,11 +278,11 @@ class Kahuna(Cluster):
 
     def bare_load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
         """`told` has the options of kahunaload."""
-        return peer_load(f"{self.build}/kahunaload", self.leader_endpoint(), f"{told} --pids {self.pids()}", clients, connections, seconds)
+        return peer_load(f"{self.peers}/kahunaload", self.leader_endpoint(), f"{told} --pids {self.pids()}", clients, connections, seconds)
 
     def pass_over(self, op: str, count: int, told: str = "") -> None:
         """Makes so many requests of kahunaload."""
-        peer_batch(f"{self.build}/kahunaload", self.leader_endpoint(), f"--op {op} {told}", count, 1)
+        peer_batch(f"{self.peers}/kahunaload", self.leader_endpoint(), f"--op {op} {told}", count, 1)
 
     def age(self, sets: int) -> None:
         self.pass_over("put", sets)

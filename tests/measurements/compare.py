@@ -145,8 +145,11 @@ def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figu
         if not some:
             continue
         with ExitStack() as stack:
-            start(stack, new := (KahunaSecured if options.secured else Kahuna)(options.build, arguments=arguments, network=network))
-            start(stack, before := KahunaBefore(options.against, arguments=arguments, network=network))
+            new = (KahunaSecured if options.secured else Kahuna)(options.build, arguments=arguments, network=network)
+            before = KahunaBefore(options.against, arguments=arguments, network=network)
+            before.peers = options.build
+            for cluster in (new, before):
+                start(stack, cluster, options.age or 0)
             both = {"before": before, "kahuna": new}
             for figure in some:
                 name = figure.name + remark
@@ -222,7 +225,7 @@ def parse_options() -> argparse.Namespace:
     add("--set-seconds", type=positive, metavar="SECONDS",
         help="measured time of a turn in which many clients set keys, beside other stores (default: four times --seconds)")
     add("--age", type=whole, metavar="SETS",
-        help=f"sets that each store gets after its keys, before sets are measured beside other stores (default: {AGE})")
+        help=f"sets that each store gets after its keys, before sets are measured (default: {AGE}, and 0 with --against)")
     add("--only", type=lambda text: text.split(","), default=[],
         help="figures whose names begin with these, e.g. set,get; http: the HTTP API, the C++ client and etcd's JSON gateway; "
              "etcd: both over etcd's protocol; redis: the Redis port, and the server that VALKEY names; "
@@ -254,8 +257,9 @@ def parse_options() -> argparse.Namespace:
                      "set VALKEY to valkey-server or redis-server, and give no --delay")
     is_unaged = options.only in (["http"], ["etcd"], ["redis"], ["messages"])
     if options.against or is_unaged or options.footprint or options.backup or options.hit_rate:
-        if options.age is not None or options.set_seconds:
-            parser.error("--age and --set-seconds apply only to the figures that --all lists, beside other stores, and to --only valkey")
+        if options.set_seconds or (options.age is not None and (options.secured or not options.against)):
+            parser.error("--age and --set-seconds apply only to the figures that --all lists, beside other stores, and to --only valkey; "
+                         "--age also applies to --against without --secured")
     else:
         options.age = AGE if options.age is None else options.age
         options.set_seconds = options.set_seconds or 4 * options.seconds

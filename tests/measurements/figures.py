@@ -58,6 +58,8 @@ def _all() -> Iterator[Figure]:
     yield Figure("add one key 64", None, "--workload add --key-space 1", 64, 64)
     yield Figure("limiter one key 64", None, "--workload limiter --key-space 1", 64, 64, "add one key 64")
     yield Figure("eset 256", None, "--workload eset", 256, 256)
+    large = "--workload set --value-size 8192 --key-space 20000"
+    yield Figure("large 64", "--op put --vsize 8192 --keys 20000", large, 64, 64)
     # These come last, since their keys and sessions expire later, which would be charged to other figures.
     yield Figure("expiring 64", "--op leaseown", "--workload set --expires 600000", 64, 64)
     yield Figure("sessions 10000", None, "--workload sessions", 10_000, 1)

@@ -1,4 +1,4 @@
-// Compares what walks find by the index of present keys with what they find by the versions.
+// Compares what reads find by the index with what they find by the versions.
 #pragma once
 
 #include <algorithm>
@@ -9,8 +9,10 @@
 
 #include "core/base/check.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
-#include "persistence/index_row.hpp"
+#include "persistence/cold_reads.hpp"
+#include "persistence/index/present_index.hpp"
 #include "persistence/ordered_store.hpp"
+#include "persistence/record.hpp"
 
 namespace kahuna::testing {
 
@@ -55,8 +57,30 @@ inline std::string fault_of_walk(const kv::version_reader& store, kv::key_walk a
          " where the versions give " + (other == expected->end() ? "no key" : other->key);
 }
 
-// The same for all keys, at the present and at one recent moment. The applied index selects the kind of walk.
+// Says how the lookups of a key differ from its newest version; empty: they do not.
+inline std::string fault_of_lookup(const kv::partition_store& store, const std::string& key,
+                                   const std::optional<kv::version>& newest) {
+  const auto whole = store.latest(key);
+  auto named = store.latest_within(key, 0);
+  if (!whole || !named) return whole ? named.error().message : whole.error().message;
+  kv::bounded_version expected{newest};
+  expected.omit_above(0);
+  named->omit_above(0);
+  const bool is_right = *whole == newest && named->newest == expected.newest && named->omitted_bytes == expected.omitted_bytes;
+  return is_right ? "" : "the index does not give the newest version of " + key;
+}
+
+// The same for all keys. They are walked at the present and at one recent moment, and the applied index selects the kind of
+// walk.
 inline std::string fault_of_index(const kv::partition_store& store) {
+  std::vector<kv::mutation> newest;
+  const auto damage = store.walk_versions({}, [&](std::string_view key, const kv::version& v) {
+    if (newest.empty() || newest.back().key != key) newest.push_back({std::string(key), v});
+    return true;
+  });
+  if (damage) return damage->message;
+  for (const auto& [key, version] : newest)
+    if (auto fault = fault_of_lookup(store, key, version); !fault.empty()) return fault;
   const auto number = store.applied_index().value;
   const auto now = store.applied_stamp();
   for (const auto visible : {now, now - std::min(now.value, timestamp_at(1 + number * 37 % 500).value)}) {
@@ -73,6 +97,27 @@ inline void erase_index(persistence::ordered_store& store) {
   batch->erase_range(persistence::family::index, "", "\xff");
   const auto failure = store.write(*batch, persistence::sync::no);
   KAHUNA_CHECK(!failure);
+  static_cast<void>(store.flush());
+}
+
+// The same for a release whose index has no values and no rows of absent keys.
+inline void empty_index(persistence::ordered_store& store) {
+  using namespace persistence;
+  const waiting_reads waiting;
+  const auto batch = store.make_batch();
+  const auto cursor = store.cursor(family::index);
+  for (cursor->seek(""); cursor->is_valid(); cursor->next()) {
+    const auto key = cursor->key();
+    if (key.size() == rows_prefix_bytes)
+      batch->put(family::index, key,
+                 encode_record(key, decode_record<index_progress>(key, cursor->value()).value(), format_level_of_index));
+    else if (presence{key[rows_prefix_bytes - 1]} == presence::present)
+      batch->put(family::index, key, encode_index_row(key, decode_index_row(key, cursor->value(), 0).value()));
+    else
+      batch->erase(family::index, key);
+  }
+  const auto failure = store.write(*batch, sync::no);
+  KAHUNA_CHECK(!failure && !cursor->damage());
   static_cast<void>(store.flush());
 }
 

@@ -76,19 +76,18 @@ std::vector<std::pair<routing::log_state, std::size_t>> logs_of(const client::cl
   return counts;
 }
 
-// "one for all partitions", or "14 for 16 partitions; 13 partitions joining a shared log"; "" where each partition has its own.
+// "one for all partitions", or "2 shared, 13 joining (16 partitions in 14 logs)"; "" where each partition has its own.
 std::string describe_logs(const client::cluster_overview& overview) {
   const auto counts = logs_of(overview);
   if (counts.empty()) return {};
   if (counts.front() == std::pair(routing::log_state::shared, overview.partitions.size() - 1)) return "one for all partitions";
   auto logs = overview.partitions.size();
-  std::string moves;
+  std::vector<std::string> parts;
   for (const auto& [state, count] : counts) {
     if (state != routing::log_state::joining) logs -= count;
-    if (state != routing::log_state::shared)
-      moves += "; " + counted(count, "partition") + (state == routing::log_state::joining ? " joining" : " leaving") + " a shared log";
+    parts.push_back(decimal(count) + " " + std::string(routing::word_of(state)));
   }
-  return decimal(logs) + " for " + counted(overview.partitions.size(), "partition") + moves;
+  return joined(parts) + " (" + counted(overview.partitions.size(), "partition") + " in " + counted(logs, "log") + ")";
 }
 
 // "n3 has --logs own, but n1, n2 do not", for each option that only some of the nodes have.
@@ -367,8 +366,11 @@ std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overv
   if (const auto zones = down_zones(overview); !zones.empty()) rows.push_back({{"down zones", tone::faint}, {joined(zones)}});
   if (const auto names = leaving_members(overview); !names.empty()) rows.push_back({{"leaving", tone::faint}, {joined(names)}});
   if (overview.partitions_to_move != 0) rows.push_back({{"progress", tone::faint}, {counted(overview.partitions_to_move, "partition") + " to move"}});
-  for (const auto& member : overview.members)
-    if (member.progress) rows.push_back({{"progress", tone::faint}, {shown_name(overview, member.name, member.number) + ": " + describe_progress(*member.progress)}});
+  for (const auto& member : overview.members) {
+    const auto add = [&](const std::string& text) { rows.push_back({{"progress", tone::faint}, {shown_name(overview, member.name, member.number) + ": " + text}}); };
+    if (member.progress) add(describe_progress(*member.progress));
+    if (member.index_built_percent) add("its index is " + std::to_string(*member.index_built_percent) + "% built");
+  }
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity, access->word}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});

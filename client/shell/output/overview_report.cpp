@@ -113,6 +113,9 @@ std::string describe_progress(const client::member_progress& progress) {
 void put_progress(json::value& object, const client::cluster_overview& overview) {
   if (overview.partitions_to_move != 0) object["partitions_to_move"] = overview.partitions_to_move;
   for (const auto& member : overview.members) {
+    if (member.index_built_percent)
+      object["building_index"].push_back(
+          {{"id", member.name}, {"number", member.number}, {"percent", *member.index_built_percent}});
     if (!member.progress) continue;
     json::value row{{"id", member.name}, {"number", member.number}};
     row.update(told_progress(*member.progress));

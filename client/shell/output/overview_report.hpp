@@ -22,7 +22,7 @@ void put_resources(json::value& row, const client::member_overview& member);
 void put_activity(json::value& object, const client::cluster_overview& overview);
 // "12 of 48 replicas up to date, 1 being copied, 3200 entries behind, 23MiB received".
 std::string describe_progress(const client::member_progress& progress);
-// Puts the fields `partitions_to_move` and `catching_up` of `status`, unless they are empty.
+// Puts the fields `partitions_to_move`, `catching_up` and `building_index` of `status`, unless they are empty.
 void put_progress(json::value& object, const client::cluster_overview& overview);
 // Adds `progress` to the object's `members`, and `being_copied_to` to its `partitions`, unless they are empty.
 void put_progress_of_rows(json::value& object, const client::cluster_overview& overview);

@@ -91,19 +91,20 @@ class digest_view {
   virtual std::optional<error> add_to(replica_digest& digest, std::size_t records_max, std::size_t bytes_max) = 0;
 };
 
-// What a fetch has found to be a key's newest version. The partition may read it only after the fetch has ended.
-struct fetched_version {
-  bool is_known = false;
-  bounded_version found{};
+// A lookup of a key's newest version that has not waited for the disk. With neither member, the key is damaged.
+struct attempted_version {
+  std::optional<bounded_version> found{};
+  // Goes on where the lookup has missed, on any thread. Its result is right unless the key has been changed since the lookup.
+  // nullopt: the key has to be read again.
+  std::function<std::optional<bounded_version>()> rest{};
 };
 
 class partition_store : public version_reader, public attemptable {
  public:
   // Like latest(), but omits a value above the bound if that saves reading it.
   virtual result<bounded_version> latest_within(std::string_view key, std::uint32_t value_bytes_max) const = 0;
-  // Returns a fetch that does the work of latest_within(), which saves a second search. Its result is right unless the key is
-  // changed after this call. nullptr: the store has none for this key.
-  virtual fetch fetch_latest(std::string_view key, std::uint32_t value_bytes_max, std::shared_ptr<fetched_version> into) const = 0;
+  // The same within a read_attempt of its own.
+  virtual attempted_version attempt_latest(std::string_view key, std::uint32_t value_bytes_max) const = 0;
 
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
   // key from the newest to the oldest, a tombstone before the version that it deleted; as long as visit returns true.
@@ -134,12 +135,12 @@ class partition_store : public version_reader, public attemptable {
   // Erases a piece of the rows that are no longer needed. Each applied entry does so too.
   virtual void erase_old_changes() = 0;
 
-  // --- the index of present keys
+  // --- the index of the newest versions
   // Builds a slice of it, and takes out a slice of the keys that have expired by the applied stamp. Every replica does this for
   // itself, between entries. Error: data_corrupted.
   virtual std::optional<error> tend_index() = 0;
-  // Whether the index has begun, but still lacks keys from before its beginning.
-  virtual bool is_building_index() const = 0;
+  // Returns about how far the index has come, while it still lacks keys or values from before its beginning.
+  virtual std::optional<std::uint8_t> index_built_percent() const = 0;
   // No key in the index expires before this stamp.
   virtual timestamp next_indexed_expiry() const = 0;
 

@@ -29,15 +29,12 @@ result<bounded_version> persistent_space::applied(const std::string& key, std::u
 }
 
 // The key's next reader reports damage.
-persistent_space::loaded_key persistent_space::load(const std::string& key, std::uint32_t value_bytes_max) {
-  read_attempt attempt(store_);
-  auto stored = store_.latest_within(key, value_bytes_max);
-  if (!stored) return {.missed = std::move(attempt.missed)};
-  const auto read_bytes = stored->held_bytes();
-  stored->omit_above(value_bytes_max);
-  on_loaded(key, *stored);
-  const auto skipped_bytes = read_bytes - stored->held_bytes();
-  return {std::move(*stored), skipped_bytes};
+attempted_version persistent_space::load(const std::string& key, std::uint32_t value_bytes_max) {
+  auto attempted = store_.attempt_latest(key, value_bytes_max);
+  if (!attempted.found) return attempted;
+  attempted.found->omit_above(value_bytes_max);
+  on_loaded(key, *attempted.found);
+  return attempted;
 }
 
 void persistent_space::on_loaded(const std::string& key, bounded_version newest) {

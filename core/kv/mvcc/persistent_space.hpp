@@ -28,13 +28,8 @@ class persistent_space final : public key_space {
 
   // Looking does not count as a use.
   std::optional<bounded_version> cached(const std::string& key) { return cache_->find(owner_, key, false); }
-  struct loaded_key {
-    std::optional<bounded_version> found{};  // nullopt: it was missed, or is damaged
-    std::size_t skipped_bytes = 0;           // of a value that had to be read, although it is omitted
-    std::vector<fetch> missed{};
-  };
   // Brings the key's applied version into the cache, unless that would wait for the disk.
-  loaded_key load(const std::string& key, std::uint32_t value_bytes_max);
+  attempted_version load(const std::string& key, std::uint32_t value_bytes_max);
   // Requires that this is the key's applied version.
   void on_loaded(const std::string& key, bounded_version newest);
 

@@ -27,7 +27,8 @@ namespace kahuna::kv {
 
 struct fetched_key {
   std::string key;
-  std::shared_ptr<const fetched_version> found;  // nullptr: it has to be read again
+  // The partition may read it only after the fetch has ended. Without a version, the key has to be read again.
+  std::shared_ptr<const std::optional<bounded_version>> found;
 };
 
 // What a request lacks before it can be evaluated.
@@ -36,7 +37,6 @@ struct lacked_reads {
   std::vector<fetched_key> keys{};  // that these fetches are for
   std::uint64_t awaited = 0;        // an order under way for another of its keys; 0: there is none
   value_room room{};                // for the values of its answer
-  std::size_t skipped_bytes = 0;    // of values that were read only to learn the rest of their versions
 
   bool is_empty() const { return missed.empty() && awaited == 0; }
 };

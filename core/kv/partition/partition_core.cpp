@@ -331,7 +331,7 @@ partition_core::figures partition_core::look() const {
     }
   f.lock_waiters = services_.transactions.lock_waiters();
   f.lock_holders = services_.transactions.holders();
-  f.is_building_index = context_.store.is_building_index();
+  f.index_built_percent = context_.store.index_built_percent();
   f.takes_data = context_.room.takes_data;
   f.waiting_watches = services_.feed.waiting() + services_.etcd_keys->waiting();
   f.changes_told = services_.feed.told();

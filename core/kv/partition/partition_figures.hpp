@@ -22,10 +22,10 @@ struct partition_figures {
   std::size_t promises = 0;          // of transactions that are prepared here and not decided
   std::uint64_t promise_age_ms = 0;  // of the oldest of them; known to the leader
   partition_id promise_anchor{};
-  std::size_t lock_holders = 0;  // transactions that hold locks or have promised
-  std::size_t lock_waiters = 0;  // transactions and single writes that wait for one of them
-  bool takes_data = true;        // the disks have room for more
-  bool is_building_index = false;
+  std::size_t lock_holders = 0;                       // transactions that hold locks or have promised
+  std::size_t lock_waiters = 0;                       // transactions and single writes that wait for one of them
+  bool takes_data = true;                             // the disks have room for more
+  std::optional<std::uint8_t> index_built_percent{};  // while the index is being built
   std::size_t waiting_watches = 0;
   std::uint64_t changes_told = 0;
   std::size_t sessions = 0;

@@ -74,6 +74,8 @@ void partition_core::evaluate_restore(const partition_request& request, instant 
     const auto& key = keys[i];
     const auto stamp = context_.time.next_stamp();
     writer_.open_batch();
+    // The request may have named this key before.
+    if (contents_.persistent.is_under_way(key.key)) before[i] = contents_.persistent.written(key.key, 0)->newest;
     std::optional<version> effect;
     if (key.revision == no_revision)
       effect = kv::evaluate(delete_request{.key = key.key}, before[i], stamp).effect;

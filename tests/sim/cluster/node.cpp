@@ -66,8 +66,8 @@ void node::start() {
   askable_.clear();
   is_drain_sent_ = false;
   members_ = std::make_unique<node_members>(*this, remembered_);
-  // The stores of the simulation write at the newest level. This leaves the data as a release without the index would.
-  if (program < 2 && life_ > 1) erase_index(*data_);
+  // The stores of the simulation write at the newest level. This leaves the data as an older release would.
+  if (program < 2 && life_ > 1) program == 0 ? erase_index(*data_) : empty_index(*data_);
   data_->cool(static_cast<std::size_t>(board_.w.options.cold_one_in));
   // A run cannot report a violation while it is being set up, so the very first start reads without errors.
   if (board_.w.options.failed_read_one_in != 0) post(0, [this] { data_->read_through([this] { return read_disk(); }); });

@@ -59,7 +59,7 @@ replica::replica(node& host, partition_id id, const kahuna::replica::beginning& 
   KAHUNA_CHECK(opened.has_value());
   store_ = std::move(*opened);
   if (const auto start = first.start_of_store(store_->applied_index())) store_->continue_after(*start);
-  if (options.slice_keys != 0) store_->limit_index({static_cast<std::size_t>(options.slice_keys), 300});
+  if (options.slice_keys != 0) store_->limit_index({static_cast<std::size_t>(options.slice_keys), 300, 4});
   host.observe_own(store_->applied_stamp());
   driver_ = std::make_unique<kahuna::replica::log_driver>(driver_settings());
   driver_->carry({carried_settings(), nullptr, std::nullopt}, host.steady_now());

@@ -531,7 +531,8 @@ CAF_TEST(queued reservations and the age of promises are written from format lev
   CAF_CHECK_EQUAL(hex(encode(report, 8)), "03" + hex(encode(report, 7)).substr(2) + "ac0207");
   report.received_snapshot_bytes = 5;
   report.long_committed = log_index{6};
-  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "0506");
+  report.index_built_percent = 7;
+  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "0506" "0107");
   check_round_trip(report);
 }
 

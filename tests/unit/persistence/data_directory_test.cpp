@@ -94,7 +94,7 @@ CAF_TEST(a compaction that is due at a start waits until the free space is known
   {
     const auto files = opened();
     files->room()->allow(mib, mib);
-    for (std::uint64_t number = 0; number < 6; ++number) {
+    for (std::uint64_t number = 0; number < 18; ++number) {
       prng dice(number);
       const auto batch = files->data()->make_batch();
       for (const auto* key : {"a", "z"}) batch->put(family::main, key, kahuna::testing::random_bytes(dice, mib / 2));

@@ -223,7 +223,8 @@ CAF_TEST(windows are replaced and forgotten) {
 }
 
 CAF_TEST(a damaged record is an error that names its key) {
-  apply({{"good", made(0, "v")}, {"harmed", made(0, "v")}});
+  // The index has no copy of so large a value.
+  apply({{"good", made(0, "v")}, {"harmed", made(0, std::string(2'000, 'v'))}});
   store->write_out();
   const auto cursor = disk->cursor(family::main);
   for (cursor->seek(""); cursor->is_valid(); cursor->next())

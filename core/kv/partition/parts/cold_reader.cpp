@@ -1,7 +1,6 @@
 #include "core/kv/partition/parts/cold_reader.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -19,9 +18,10 @@ namespace {
 constexpr std::uint8_t misses_max = 32;
 
 // The version is dropped if the budget has no room for its value. Its request then finds it in the kernel's page cache.
-struct claimed_version : fetched_version {
+struct claimed_version {
   explicit claimed_version(std::shared_ptr<memory_budget> budget) : claim(std::move(budget)) {}
 
+  std::optional<bounded_version> found;
   memory_claim claim;
 };
 
@@ -91,32 +91,19 @@ class value_loader {
  private:
   bool keeps_fetched() const { return waiting_ != nullptr; }
 
-  // Returns nullopt if the key has to be fetched, or is damaged. The index has no rows for expired keys, so their values are
-  // read in vain. The reading threads do that beyond the size of a vote.
+  // Returns nullopt if the key has to be fetched, or is damaged.
   std::optional<bounded_version> read_or_fetch(const std::string& key, std::uint32_t value_bytes_max) {
-    if (keeps_fetched() && lacked_.skipped_bytes > voted_bytes_max && add_fetch(key, value_bytes_max)) return std::nullopt;
-    auto [found, skipped_bytes, missed] = keys_.load(key, value_bytes_max);
-    lacked_.skipped_bytes += skipped_bytes;
-    if (missed.empty() || add_fetch(key, value_bytes_max)) return std::move(found);
-    std::ranges::move(missed, std::back_inserter(lacked_.missed));
-    if (keeps_fetched()) lacked_.keys.push_back({key, nullptr});
-    return std::nullopt;
-  }
-
-  // Returns false if the store has no fetch for this key.
-  bool add_fetch(const std::string& key, std::uint32_t value_bytes_max) {
-    auto fetched = std::make_shared<claimed_version>(context_.options.request_budget);
-    auto read = context_.store.fetch_latest(key, value_bytes_max, fetched);
-    if (read == nullptr) return false;
-    lacked_.missed.emplace_back([read = std::move(read), fetched, value_bytes_max, is_kept = keeps_fetched()] {
-      read();
-      fetched->found.omit_above(value_bytes_max);
-      if (is_kept && fetched->claim.resize(fetched->found.held_bytes())) return;
-      fetched->is_known = false;
-      fetched->found = {};
+    auto attempted = keys_.load(key, value_bytes_max);
+    if (attempted.rest == nullptr) return std::move(attempted.found);
+    const auto fetched = std::make_shared<claimed_version>(context_.options.request_budget);
+    lacked_.missed.emplace_back([rest = std::move(attempted.rest), fetched, value_bytes_max, is_kept = keeps_fetched()] {
+      auto found = rest();
+      if (!found || !is_kept) return;
+      found->omit_above(value_bytes_max);
+      if (fetched->claim.resize(found->held_bytes())) fetched->found = std::move(found);
     });
-    if (keeps_fetched()) lacked_.keys.push_back({key, std::move(fetched)});
-    return true;
+    if (keeps_fetched()) lacked_.keys.push_back({key, {fetched, &fetched->found}});
+    return std::nullopt;
   }
 
   const partition_context& context_;
@@ -205,7 +192,7 @@ std::optional<error> cold_reader::read_in_background(background_work kind, const
 cold_requests::order cold_reader::take_fetched(std::uint64_t number) {
   auto ended = requests_.take(number);
   for (const auto& [key, fetched] : std::exchange(ended.keys, {}))
-    if (fetched != nullptr && fetched->is_known) contents_.persistent.on_loaded(key, fetched->found);
+    if (fetched != nullptr && *fetched) contents_.persistent.on_loaded(key, **fetched);
   for (auto& request : ended.requests) {
     context_.memory.let_go(bytes_while_waiting(request));
     // A follower has applied more entries meanwhile, and asks its leader again.

@@ -124,7 +124,7 @@ bool housekeeper::take_history_news() {
 }
 
 std::optional<bool> housekeeper::take_index_news() {
-  const bool is_building = context_.store.is_building_index();
+  const bool is_building = context_.store.index_built_percent().has_value();
   return std::exchange(was_building_index_, is_building) != is_building ? std::optional(is_building) : std::nullopt;
 }
 

@@ -69,6 +69,8 @@ export default {
 
   async 'a warning has its remedy, and links to the manual only if that is installed'() {
     const page = await open('/cluster');
+    await page.route('**/manual/', route => route.fulfill({ status: 404 }));
+    await page.reload();
     await sees(page, 'Manual: docs/README.md');
     await without([2], async () => {
       const down = warning(page, 'down: n3');

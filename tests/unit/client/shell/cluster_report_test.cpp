@@ -239,6 +239,15 @@ CAF_TEST(progress is shown without a warning) {
   CAF_CHECK(has(listed, R"("progress":{)" + figures) && has(listed, R"("being_copied_to":[2])"));
 }
 
+CAF_TEST(the building of an index is shown as progress) {
+  auto overview = two_nodes(false, false);
+  overview.members[1].index_built_percent = 40;
+  CAF_CHECK(formatted(status_answer{overview}).find("\nprogress     n2: its index is 40% built\n") != std::string::npos);
+  CAF_CHECK(formatted(status_answer{overview}, {output_format::json, list_footer::shown})
+                .find(R"("building_index":[{"id":"n2","number":2,"percent":40}])") != std::string::npos);
+  CAF_CHECK_EQUAL(judge(overview).word, "healthy");
+}
+
 CAF_TEST(a planned change of leader impairs nothing) {
   auto overview = two_nodes(false, true);
   CAF_CHECK_EQUAL(judge(overview).word, "impaired");
@@ -293,13 +302,13 @@ CAF_TEST(status says how many partitions share a log) {
   for (std::uint32_t id = 1; id < 4; ++id) overview.partitions.push_back({id, "n1", 4, {}});
   overview.partitions[1].log = overview.partitions[2].log = log_state::shared;
   overview.partitions[3].log = log_state::joining;
-  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 for 4 partitions; 1 partition joining a shared log\n") != std::string::npos);
+  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 shared, 1 joining (4 partitions in 2 logs)\n") != std::string::npos);
   CAF_CHECK(formatted(status_answer{overview}, json_style).find(R"("logs":{"shared":2,"joining":1})") != std::string::npos);
   CAF_CHECK(formatted(cluster_answer{overview}, json_style).find(R"("log":"joining")") != std::string::npos);
   overview.partitions[3].log = log_state::shared;
   CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         one for all partitions\n") != std::string::npos);
   overview.partitions[3].log = log_state::returning;
-  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         1 for 4 partitions; 1 partition leaving a shared log\n") != std::string::npos);
+  CAF_CHECK(formatted(status_answer{overview}).find("\nlogs         2 shared, 1 returning (4 partitions in 1 log)\n") != std::string::npos);
 }
 
 CAF_TEST(a partition is described) {

@@ -163,6 +163,30 @@ CAF_TEST(keys are replaced only if all are as they were read) {
   CAF_CHECK(replace({{.key = "d", .version = 1}}, 500).find("only while the partition is restoring") != std::string::npos);
 }
 
+CAF_TEST(a deleted key stays deleted though restores have skipped its history) {
+  set_mode(partition_mode::restoring);
+  // Their values take several steps of the sweep.
+  for (std::int64_t round = 1; round <= 6; ++round)
+    CAF_CHECK_EQUAL(replace({{.key = "a", .value = std::string(100'000, 'v'), .create_revision = 5, .version = round}},
+                            100 * round, restorer),
+                    "");
+  set_mode(partition_mode::open);
+  erase("a");
+  CAF_CHECK_EQUAL(write(etcd_method::compact, etcd::compaction_request{601, false}), "");
+  for (int i = 0; i < 320; ++i) {
+    now += std::chrono::seconds(1);
+    wall += 1'000;
+    step(sweep{timestamp_at(wall), {}});
+    commit();
+  }
+  std::size_t versions = 0;
+  CAF_REQUIRE(!store->walk_versions({}, [&](std::string_view, const version& v) {
+    versions += v.value.size() >= 100'000 || v.is_tombstone ? 1 : 0;
+    return true;
+  }));
+  CAF_CHECK_EQUAL(versions, 0u);
+}
+
 CAF_TEST(a restored space continues with its revisions and leases) {
   put("z", "of a trial");
   erase("z");

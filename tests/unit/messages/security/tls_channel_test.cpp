@@ -251,7 +251,7 @@ CAF_TEST(a wrong certificate ends the handshake with an error on both sides) {
   CAF_CHECK(speaks_of(said.second, "no authority that it trusts"));
   // A user's certificate, not a node's.
   said = try_both(admin, certs.load(owner_kind::user, "ann"));
-  CAF_CHECK(speaks_of(said.first, "is of user ann, but only a node may answer"));
+  CAF_CHECK(speaks_of(said.first, "belongs to user ann, but only a node may answer"));
   // Expired since it was read.
   const auto folder = certs.make(owner_kind::user, "late");
   const auto late = [&] {

@@ -248,6 +248,37 @@ CAF_TEST(requests that need no values load none) {
   CAF_CHECK_EQUAL(answer(got), std::string(300'000, 'v') + " r0");
 }
 
+CAF_TEST(a restore loads none of the values that it replaces) {
+  restart_with_large_values(4);
+  ask(mode_request{.mode = partition_mode::restoring});
+  fetch_all();
+  commit();
+  const auto restored = ask(restore_request{{{.key = "b/1000", .value = "w", .revision = 7}, {.key = "b/1001"}}});
+  fetch_all();
+  commit();
+  CAF_REQUIRE(std::holds_alternative<mode_response>(replies.at(restored)));
+  for (const auto* key : {"b/1000", "b/1001"}) {
+    const read_attempt attempt(*store);
+    CAF_CHECK(!store->at_revision(key, 0).has_value());
+  }
+}
+
+CAF_TEST(an expired key is found absent without its value) {
+  step(sweep{timestamp_at(wall), {}});
+  ask(set_request{.key = "b/1000", .value = std::string(300'000, 'v'), .expires_ms = 10});
+  commit();
+  wall += 20;
+  ask(set("other", "v"));
+  commit();
+  step(sweep{timestamp_at(wall), {}});
+  restart_cold();
+  const auto checked = ask(exists_request{.key = "b/1000"});
+  fetch_all();
+  commit();
+  CAF_CHECK(!std::get<exists_response>(replies.at(checked)).is_found);
+  CAF_CHECK(are_values_cold(1));
+}
+
 CAF_TEST(a read of many keys loads only the values of its vote) {
   restart_with_large_values(20);
   const auto read = read_keys(20, any_value_bytes);

@@ -366,9 +366,9 @@ CAF_TEST(a read of a damaged record says so and others are answered) {
   commit();
   core->checkpoint();
   const auto damaged = disk->make_batch();
-  const auto cursor = disk->cursor(persistence::family::main);
+  const auto cursor = disk->cursor(persistence::family::index);
   for (cursor->seek(""); cursor->is_valid(); cursor->next())
-    if (cursor->key().substr(4).starts_with("k")) damaged->put(persistence::family::main, cursor->key(), "damaged");
+    if (cursor->key().substr(4).starts_with("Kk")) damaged->put(persistence::family::index, cursor->key(), "damaged");
   CAF_REQUIRE(!disk->write(*damaged, persistence::sync::no));
   open();
   lead(2);

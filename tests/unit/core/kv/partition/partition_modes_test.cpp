@@ -248,6 +248,15 @@ CAF_TEST(keys of a backup are written together and only by the restoring client)
   CAF_CHECK_EQUAL(done(restoring({{.key = "c", .revision = -2}}), restorer), "invalid_argument");
 }
 
+CAF_TEST(a key that a restore names twice ends as it was named last) {
+  done(set("a", "0"));
+  set_mode(partition_mode::restoring, restorer);
+  done(restore_request{{{.key = "a", .value = "1", .revision = 7}, {.key = "a"}}}, restorer);
+  const auto newest = store->latest("a").value().value();
+  CAF_CHECK(newest.is_tombstone);
+  CAF_CHECK_EQUAL(newest.revision, 7);
+}
+
 CAF_TEST(a late copy of what was restored changes nothing) {
   set_mode(partition_mode::restoring, restorer);
   const operation one = restore_request{{{.key = "a", .value = "1", .revision = 7}}};

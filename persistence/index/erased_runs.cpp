@@ -1,4 +1,4 @@
-#include "persistence/erased_runs.hpp"
+#include "persistence/index/erased_runs.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "persistence/present_index.hpp"
+#include "persistence/index/present_index.hpp"
 
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -18,24 +18,25 @@ constexpr std::size_t due_part_of_slice = 8;
 
 error damaged_index(const std::string& what) { return {errc::data_corrupted, "the index of present keys is damaged: " + what}; }
 
-result<std::optional<index_row>> row_in(std::string_view stored, const result<std::optional<std::string>>& record) {
-  constexpr std::size_t key_begins_at = sizeof(std::uint32_t) + 1;  // after the partition and 'K'
-  if (!record) return damaged_index(record.error().message);
-  if (!*record) return std::optional<index_row>();
-  auto row = decode_index_row(stored, **record);
-  if (row) return std::optional(std::move(*row));
-  return damaged_index("key " + printable(stored.substr(key_begins_at, stored.size() - key_begins_at - 1)) + ": " +
-                       row.error().message);
-}
-
 bool is_by_view(timestamp stamp, timestamp visible, std::uint64_t live_at_ms) {
   return stamp <= visible && unix_ms(stamp) <= live_at_ms;
 }
 
 }  // namespace
 
+result<std::optional<index_row>> row_in(std::string_view stored_key, const result<std::optional<std::string>>& record,
+                                        std::size_t value_bytes_max) {
+  if (!record) return damaged_index(record.error().message);
+  if (!*record) return std::optional<index_row>();
+  auto row = decode_index_row(stored_key, **record, value_bytes_max);
+  if (row) return std::optional(std::move(*row));
+  const auto key = stored_key.substr(rows_prefix_bytes, stored_key.size() - rows_prefix_bytes - 1);
+  return damaged_index("key " + printable(key) + ": " + row.error().message);
+}
+
 std::optional<error> present_index::open(const std::string& prefix, timestamp applied) {
-  rows_prefix_ = prefix + 'K';
+  prefix_ = prefix;
+  rows_prefix_ = rows_prefix(prefix, presence::present);
   progress_key_ = prefix + 'S';
   progress_.reset();
   next_expiry_ = departed_upto_ = {};
@@ -45,11 +46,12 @@ std::optional<error> present_index::open(const std::string& prefix, timestamp ap
   const auto record = unwritten_.get(family::index, progress_key_);
   if (!record) return damaged_index(record.error().message);
   if (!*record) return std::nullopt;
-  auto found = decode_record<progress>(progress_key_, **record);
+  auto found = decode_record<index_progress>(progress_key_, **record);
   if (!found) return damaged_index(found.error().message);
   progress_ = std::move(*found);
-  if (progress_->built_upto) KAHUNA_SOMETIMES("index.found_half_built");
-  if (progress_->built_upto && KAHUNA_PLANTED("index.half_built_taken_for_whole")) progress_->built_upto.reset();
+  if (building_after() != nullptr) KAHUNA_SOMETIMES("index.found_half_built");
+  if (building_after() != nullptr && KAHUNA_PLANTED("index.half_built_taken_for_whole"))
+    progress_->built_upto = progress_->filled_upto = std::nullopt;
   // The log repeats the deletions after the checkpoint, but not what this replica has erased or left out by itself.
   forgotten_upto_ = std::max(applied, progress_->applied);
   return std::nullopt;
@@ -57,41 +59,51 @@ std::optional<error> present_index::open(const std::string& prefix, timestamp ap
 
 void present_index::store_progress(timestamp applied) {
   progress_->applied = std::max(progress_->applied, applied);
-  unwritten_.put(family::index, progress_key_, encode_record(progress_key_, *progress_, format_level_of_index));
+  unwritten_.put(family::index, progress_key_, encode_record(progress_key_, *progress_, level()));
 }
 
 void present_index::checkpoint(timestamp applied) {
   if (has_begun()) store_progress(applied);
 }
 
-std::string present_index::stored_key(std::string_view key) const {
-  std::string stored;
-  stored.reserve(rows_prefix_.size() + key.size() + 1);
-  stored.append(rows_prefix_).append(key).push_back('\0');
-  return stored;
+format_level present_index::level() const {
+  return is_full() ? format_level_of_full_index : has_begun() ? format_level_of_index : format_level_first;
 }
 
-result<std::optional<index_row>> present_index::find(std::string_view key) const {
-  const auto stored = stored_key(key);
-  return row_in(stored, unwritten_.get(family::index, stored));
+index_reach present_index::reach_of(std::string_view key) const {
+  if (!is_full()) return has_begun() ? index_reach::present : index_reach::none;
+  return progress_->filled_upto && key > *progress_->filled_upto ? index_reach::some : index_reach::all;
 }
 
-result<std::optional<index_row>> present_index::find_in(const ordered_store& store, const std::string& stored_key) {
-  return row_in(stored_key, store.get(family::index, stored_key));
+result<std::optional<index_row>> present_index::find(std::string_view key, index_reach reach) const {
+  return find_row(unwritten_, prefix_, key, reach, 0);
 }
 
 bool present_index::covers(timestamp visible, std::uint64_t live_at_ms) const {
-  return has_begun() && !built_upto() && is_by_view(forgotten_upto_, visible, live_at_ms);
+  return has_begun() && !progress_->built_upto && is_by_view(forgotten_upto_, visible, live_at_ms);
 }
 
 // --- building -----------------------------------------------------------------------------------------------------
 
-void present_index::begin(timestamp applied, bool is_empty) {
-  KAHUNA_CHECK(!has_begun() && changes_.has_begun());
-  progress_ = progress{.expiry_stamp = applied};
-  if (!is_empty) progress_->built_upto = "";
-  forgotten_upto_ = applied;
+void present_index::begin(format_level raised, timestamp applied, bool is_empty) {
+  KAHUNA_CHECK(raised > level() && raised >= format_level_of_index && changes_.has_begun(), raised, level());
+  const auto start = is_empty ? std::nullopt : std::optional<std::string>("");
+  if (!has_begun()) {
+    progress_ = index_progress{.built_upto = start, .expiry_stamp = applied};
+    forgotten_upto_ = applied;
+  }
+  if (raised >= format_level_of_full_index) {
+    progress_->is_full = true;
+    progress_->filled_upto = start;
+    if (is_empty) progress_->built_upto.reset();
+  }
   store_progress(applied);
+}
+
+const std::string* present_index::building_after() const {
+  if (!has_begun()) return nullptr;
+  const auto& upto = is_full() ? progress_->filled_upto : progress_->built_upto;
+  return upto ? &*upto : nullptr;
 }
 
 // The progress is stored in one batch with the rows, so a crash loses both or neither.
@@ -99,18 +111,22 @@ void present_index::add_built(const std::vector<std::pair<std::string, index_row
                               timestamp applied) {
   // After a crash, the expiries may have been checked beyond the applied stamp.
   const auto absent_by = std::max(applied, progress_->expiry_stamp);
-  for (const auto& [key, row] : newest)
-    if (row.version.is_live(unix_ms(absent_by))) put(key, row);
-  progress_->built_upto = std::move(upto);
-  forgotten_upto_ = std::max(forgotten_upto_, absent_by);
+  for (const auto& [key, row] : newest) row.version.is_live(unix_ms(absent_by)) ? put_present(key, row) : put_absent(key, row);
+  if (auto& built_upto = progress_->built_upto; built_upto && (!upto || *upto > *built_upto)) {
+    built_upto = upto;
+    forgotten_upto_ = std::max(forgotten_upto_, absent_by);
+  }
+  if (is_full()) progress_->filled_upto = std::move(upto);
   store_progress(applied);
 }
 
 // --- applying -----------------------------------------------------------------------------------------------------
 
-void present_index::put(std::string_view key, const index_row& row) {
-  const auto stored = stored_key(key);
-  unwritten_.put(family::index, stored, encode_index_row(stored, row));
+// The key's other row stays, because erasing it would double the rows that a set writes.
+void present_index::put_present(std::string_view key, index_row row) {
+  if (!is_full()) row.version.value = {};
+  const auto stored = row_key(prefix_, presence::present, key);
+  unwritten_.put(family::index, stored, encode_index_row(stored, row), mark_of(key));
   if (!KAHUNA_PLANTED("index.row_in_an_erased_run_missed")) erased_.note_written(stored);
   const auto expires_at_ms = row.version.expires_at_ms;
   if (expires_at_ms == 0 || expires_at_ms > unix_ms(never)) return;
@@ -118,10 +134,19 @@ void present_index::put(std::string_view key, const index_row& row) {
   expiries_due_ += expiries_for_each;
 }
 
-void present_index::erase(std::string_view key, const kv::version& last) {
-  unwritten_.erase(family::index, stored_key(key));
+void present_index::put_absent(std::string_view key, index_row row) {
+  if (!is_full() || (!row.version.is_tombstone && KAHUNA_PLANTED("index.expired_key_loses_its_revision"))) return;
+  row.version.value = {};
+  const auto stored = row_key(prefix_, presence::absent, key);
+  unwritten_.put(family::index, stored, encode_index_row(stored, row), mark_of(key));
+}
+
+void present_index::depart(std::string_view key, const index_row& last) {
+  unwritten_.erase(family::index, row_key(prefix_, presence::present, key), mark_of(key));
+  put_absent(key, last);
   has_erased_ = true;
-  const auto absent_from = last.is_tombstone ? last.created : std::max(last.created, timestamp_at(last.expires_at_ms));
+  const auto& v = last.version;
+  const auto absent_from = v.is_tombstone ? v.created : std::max(v.created, timestamp_at(v.expires_at_ms));
   if (absent_from <= forgotten_upto_ || kv::is_without_history(key) || KAHUNA_PLANTED("index.departed_key_forgotten")) return;
   departed_.push_back({std::string(key), absent_from});
   departed_bytes_ += sizeof(departure) + key.size();
@@ -132,32 +157,38 @@ void present_index::erase(std::string_view key, const kv::version& last) {
   }
 }
 
-// Most removals concern old versions, and leave the row. The newest version of a key without history is removed only by an
-// entry that writes the next one. Damage is reported by the row's next reader.
-void present_index::note_removed(std::span<const kv::removal> removals) {
+// Most removals concern old versions, and leave the rows. An entry that writes anything and removes the newest version of a key
+// without history also writes the key's next one. Damage is reported by the row's next reader.
+void present_index::note_removed(std::span<const kv::removal> removals, bool has_writes) {
   if (!has_begun()) return;
   std::vector<std::string_view> gone;
   const std::string* looked_up = nullptr;
   std::optional<index_row> row;
   for (const auto& removal : removals) {
-    if (removal.is_tombstone || kv::is_without_history(removal.key)) continue;
+    if (has_writes && kv::is_without_history(removal.key)) continue;
     if (looked_up == nullptr || *looked_up != removal.key) {
-      auto found = find(removal.key);
+      auto found = find(removal.key, reach_of(removal.key));
       row = found ? std::move(*found) : std::nullopt;
       looked_up = &removal.key;
     }
-    if (row && row->version.revision == removal.revision) gone.emplace_back(removal.key);
+    if (row && row->version.revision == removal.revision && row->version.is_tombstone == removal.is_tombstone)
+      gone.emplace_back(removal.key);
   }
-  for (const auto key : gone) unwritten_.erase(family::index, stored_key(key));
+  for (const auto key : gone) {
+    unwritten_.erase(family::index, row_key(prefix_, presence::present, key), mark_of(key));
+    if (is_full()) unwritten_.erase(family::index, row_key(prefix_, presence::absent, key), mark_of(key));
+  }
 }
 
-// A version gets no row if it has expired before the checked place or before it was written, since nothing would erase that.
+// A version counts as absent if it has expired before the checked place or before it was written, since no check would find it.
 void present_index::note_written(std::span<const kv::mutation> mutations) {
   if (!has_begun()) return;
   for (const auto& [key, version] : mutations) {
-    if (built_upto() && key <= *built_upto() && KAHUNA_PLANTED("index.write_during_the_build_missed")) continue;
+    const auto* built = building_after();
+    if (built != nullptr && key <= *built && KAHUNA_PLANTED("index.write_during_the_build_missed")) continue;
     const auto judged = std::max(progress_->expiry_stamp, version.created);
-    version.is_live(unix_ms(judged)) ? put(key, index_row_of(version)) : erase(key, version);
+    auto row = index_row_of(version, limits_.value_bytes_max);
+    version.is_live(unix_ms(judged)) ? put_present(key, std::move(row)) : depart(key, row);
   }
 }
 
@@ -173,7 +204,7 @@ void present_index::keep_pace(timestamp applied, std::uint64_t unlisted_below_ms
 // the row again.
 std::optional<error> present_index::erase_expired(timestamp applied, std::size_t rows_max) {
   if (!has_begun()) return std::nullopt;
-  std::vector<std::pair<std::string, kv::version>> expired;
+  std::vector<std::pair<std::string, index_row>> expired;
   std::optional<std::pair<timestamp, std::string>> rest;  // the first row that is due and was not checked
   std::size_t rows = 0;
   std::optional<error> unread;
@@ -191,13 +222,13 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
       }
       ++rows;
       if (change.what != kv::change_row::kind::expires) return true;
-      const auto row = find(change.key);
+      const auto row = find_present(change.key);
       // The rest of the slice is still tried, so that a read_attempt collects its misses together.
       if (!row && !unread) unread = row.error();
       if (unread)
         stop_at(change);
       else if (*row && (!(*row)->version.is_live(unix_ms(change.stamp)) || KAHUNA_PLANTED("index.void_expiry_believed")))
-        expired.emplace_back(change.key, (*row)->version);
+        expired.emplace_back(change.key, **row);
       return true;
     };
     if (auto damage = changes_.walk_rows(progress_->expiry_stamp, progress_->expiry_key, check)) return damage;
@@ -209,7 +240,7 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
     progress_->expiry_key = rest ? std::move(rest->second) : std::string();
   }
   if (!expired.empty()) KAHUNA_SOMETIMES("index.expired_row_erased");
-  for (const auto& [key, last] : expired) erase(key, last);
+  for (const auto& [key, last] : expired) depart(key, last);
   if (rows != 0) store_progress(applied);
   return unread;
 }
@@ -219,6 +250,7 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
 present_index::reader::reader(const present_index& index, const key_range& keys, const kv::key_walk& asked)
     : index_(index),
       is_reversed_(asked.is_reversed),
+      value_bytes_max_(asked.omits_values ? 0 : SIZE_MAX),
       cursor_(index.unwritten_.cursor(family::index, stored_range(keys), reading::often, stepping::with_gaps)) {
   if (is_by_view(index.departed_upto_, asked.visible, *asked.live_at_ms)) return;
   for (const auto& [key, absent_from] : index.departed_)
@@ -277,12 +309,12 @@ std::optional<error> present_index::reader::take_row() {
   stored_.key = stored.substr(start, stored.size() - start - 1);
   stored_.row.reset();
   if (!cursor_->is_at_gap()) {
-    auto row = decode_index_row(stored, cursor_->value());
+    auto row = decode_index_row(stored, cursor_->value(), value_bytes_max_);
     if (!row) return damaged_index("key " + printable(stored_.key) + ": " + row.error().message);
     stored_.row = std::move(*row);
   } else if (is_reversed_) {
     // A backward step may end among the overwritten rows of a key that is present.
-    auto row = index_.find(stored_.key);
+    auto row = find_row(index_.unwritten_, index_.prefix_, stored_.key, index_reach::present, value_bytes_max_);
     if (!row) return row.error();
     stored_.row = std::move(*row);
   }
