@@ -44,6 +44,7 @@ COMMANDS_OF_LEVEL[6] = ['eval "LET n = GET @key SET copy n RETURN n" key=plain',
 COMMANDS_OF_LEVEL[7] = ["keys '' before plain reverse", 'eval "STRICT RETURN 7 % 2"', "cluster set leader-zone off", *COMMANDS_OF_LEVEL[6]]
 COMMANDS_OF_LEVEL[8] = ["cluster set history cache/ 1m no backups", "user add bob with secret", "user add-secret bob", "keys bucket",
                         "cluster", *COMMANDS_OF_LEVEL[7]]
+COMMANDS_OF_LEVEL[9] = ["set went 1", "delete went", "history went", "whoami", *COMMANDS_OF_LEVEL[8]]
 # Data that a level has in addition to older ones, and the commands that show it.
 WRITES_OF_LEVEL = {4: ["lock job ex 876000h note 'night run'"]}
 READS_OF_LEVEL = {4: ["holders job", "watch by bucket bucket from 1 limit 4", "watch plain from 1 previous limit 3"]}
@@ -61,6 +62,9 @@ READS_OF_LEVEL[7] = READS_OF_LEVEL[6] + ["get by bucket bucket reverse"]
 WRITES_OF_LEVEL[8] = WRITES_OF_LEVEL[7] + ["cluster set history ruled/ forever no backups", "set ruled/kept 1", "set ruled/gone 2",
                                            "delete ruled/gone", "user add-secret ann"]
 READS_OF_LEVEL[8] = READS_OF_LEVEL[7] + ["keys ruled/", "get ruled/gone at 0"]
+# Rows of the index with a value, without one, and of absent keys.
+WRITES_OF_LEVEL[9] = WRITES_OF_LEVEL[8] + [f"set large {2000 * 'v'}", "set back 1", "delete back", "set back 2"]
+READS_OF_LEVEL[9] = READS_OF_LEVEL[8] + ["get large", "get back", "exists ruled/gone"]
 
 PEER_MESSAGES = 20
 LARGEST_KEPT = 6000

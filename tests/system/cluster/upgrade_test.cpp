@@ -353,6 +353,7 @@ CAF_TEST(data directories of released programs open without loss) {
   check_golden_data(6, 23);
   check_golden_data(7, 24);
   check_golden_data(8, 26);
+  check_golden_data(9, 29);
 }
 
 CAF_TEST(a cluster of the previous release is upgraded node by node under load) { check_upgrade(last_released_level()); }
