@@ -132,6 +132,7 @@ def main():
     parser.add_argument("--rounds", type=positive, default=5, help="rounds of the parts cold, out and trips (default: %(default)s)")
     parser.add_argument("--delay", type=delay_s, metavar="TIME",
                         help="delay in each direction for the part trips, which counts a transfer's round trips (default: 1ms)")
+    parser.add_argument("--against", metavar="DIR", help="the parts cold and out also measure three nodes of the programs in DIR/bin")
     add_options(parser)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"one of {', '.join(PARTS)}; default: all but {', '.join(ONLY_BY_NAME)}")
     options = parser.parse_args()
@@ -139,9 +140,9 @@ def main():
     for part in parts:
         if part not in PARTS:
             parser.error(f"there is no part '{part}'; choose from " + ", ".join(PARTS))
-    for name, part in (("delay", "trips"), ("against", "out"), ("json", "out")):
-        if getattr(options, name) and part not in parts:
-            parser.error(f"--{name} applies only to the part {part}")
+    for name, users in (("delay", ["trips"]), ("against", ["out", "cold"]), ("json", ["out"])):
+        if getattr(options, name) and not set(users) & set(parts):
+            parser.error(f"--{name} applies only to the part {' or '.join(users)}")
     options.delay = options.delay or delay_s("1ms")
     exit_on_signals()
     for part in parts:

@@ -277,7 +277,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     add("--clusters", type=shapes, default="3,5,5x5,9", metavar="N,…",
         help="numbers of nodes, each compared with the first; 5x5 means five nodes with five replicas (default: %(default)s)")
     add("--loads", type=loads, default=",".join(LOADS), metavar="LOAD,…", help=f"some of {', '.join(LOADS)} (default: all)")
-    add("--against", metavar="DIR", help="also compare with three nodes of another build, whose programs are in DIR/bin")
     add("--quota", type=percent, default=5, metavar="PERCENT", help="share of a core for each node (default: %(default)s)")
     add("--clients", type=positive, default=32, help="clients for each node (default: %(default)s)")
     add("--partitions", type=positive, default=16, help="partitions of each cluster (default: %(default)s)")
