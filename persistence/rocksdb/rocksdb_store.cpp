@@ -87,6 +87,10 @@ constexpr int memtables_max = 3;
 // The data lags, or its writes wait, with so many files on level 0. A follower cannot slow its leader down, so it needs the leeway.
 constexpr std::uint64_t files_lagging = 32, files_max = 64;
 
+// Large values would push the rows of the index out of the block cache. But RocksDB caches either all blocks of a get or none, and
+// the blocks that lead to the values are worth keeping. So one in so many of these gets is cached.
+constexpr unsigned gets_once_per_cached = 16;
+
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
 
@@ -317,20 +321,10 @@ class rocksdb_store final : public ordered_store {
     return std::nullopt;
   }
 
-  result<std::optional<std::string>> get(family f, std::string_view key) const override {
-    auto* const place = families_.find(f);
-    if (place == nullptr) return std::optional<std::string>();
-    std::string value;
-    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
-    const table_call call;
-    const auto status = db_->Get(rocksdb::ReadOptions(), place, slice(key), &value);
-    if (call.has_missed()) {
-      note_missed_get(*this, f, key);
-      return error{errc::data_corrupted, std::string(not_in_memory)};
-    }
-    if (status.IsNotFound()) return std::optional<std::string>();
-    if (!status.ok()) return error{errc::data_corrupted, settings_.path + ": " + status.ToString()};
-    return std::optional(std::move(value));
+  result<std::optional<std::string>> get(family f, std::string_view key) const override { return get(f, key, true); }
+
+  result<std::optional<std::string>> get_once(family f, std::string_view key) const override {
+    return get(f, key, gets_once_++ % gets_once_per_cached == 0);
   }
 
   std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
@@ -451,6 +445,24 @@ class rocksdb_store final : public ordered_store {
     return !erased_rows_.take_due([](const key_range&) { return std::uint64_t{0}; }, merging::where_due, steady_now()).empty();
   }
 
+  result<std::optional<std::string>> get(family f, std::string_view key, bool fills_cache) const {
+    auto* const place = families_.find(f);
+    if (place == nullptr) return std::optional<std::string>();
+    std::string value;
+    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
+    const table_call call;
+    rocksdb::ReadOptions options;
+    options.fill_cache = fills_cache;
+    const auto status = db_->Get(options, place, slice(key), &value);
+    if (call.has_missed()) {
+      note_missed_get(*this, f, key);
+      return error{errc::data_corrupted, std::string(not_in_memory)};
+    }
+    if (status.IsNotFound()) return std::optional<std::string>();
+    if (!status.ok()) return error{errc::data_corrupted, settings_.path + ": " + status.ToString()};
+    return std::optional(std::move(value));
+  }
+
   store_pressure measure_pressure() const {
     if (settings_.kept == journal::own) return store_pressure::none;
     std::uint64_t memtables = 0, files = 0;
@@ -556,6 +568,7 @@ class rocksdb_store final : public ordered_store {
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
+  mutable std::atomic<unsigned> gets_once_{0};
   mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
   mutable tombstone_space tombstone_space_;

@@ -10,6 +10,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/rocksdb_cache.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -39,9 +40,11 @@ struct fixture {
   void open() {
     store.reset();
     disk.reset();
+    cache = make_block_cache(32 << 20);
     disk = std::move(*open_rocksdb({.path = (directory.path() / "data").string(),
                                     .kept = journal::none,
                                     .may_create = true,
+                                    .block_cache = cache,
                                     .groups = data_store_groups}));
     store = std::move(*data_store::open(disk, partition_id{0}, [](const error& failure) { CAF_FAIL(failure.message); }));
   }
@@ -49,6 +52,10 @@ struct fixture {
   // Returns false if the file system cannot show that a read would wait.
   bool open_cold() {
     open();
+    return leave_page_cache();
+  }
+
+  bool leave_page_cache() const {
     bool is_cold = true;
     for (const auto& path : disk->table_files()) {
       const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -78,6 +85,7 @@ struct fixture {
   }
 
   kahuna::testing::temporary_directory directory;
+  std::shared_ptr<rocksdb::Cache> cache;
   std::shared_ptr<ordered_store> disk;
   std::unique_ptr<data_store> store;
 };
@@ -117,6 +125,32 @@ CAF_TEST(a cold walk leaves out no key) {
       CAF_CHECK_GREATER(rounds, 0);
       CAF_CHECK_EQUAL(keys, key_count);
     }
+}
+
+CAF_TEST(fetched large values leave the block cache to the index) {
+  constexpr int large_keys = 128;
+  const std::string value(64 << 10, 'v');
+  const auto stamp = timestamp_at(2'000);
+  std::vector<kv::mutation> written;
+  written.reserve(large_keys);
+  for (int i = 0; i < large_keys; ++i) written.push_back({key_of(key_count + i), {0, false, stamp, stamp, 0, value}});
+  store->apply({store->applied_index() + 1, stamp, &written});
+  store->checkpoint({});
+  store->write_out();
+  CAF_REQUIRE(!disk->flush());
+  if (!open_cold()) return;
+  std::size_t fetched_bytes = 0, cached_bytes = 0;
+  for (const auto& one : written) {
+    leave_page_cache();
+    const auto attempted = store->attempt_latest(one.key, kv::any_value_bytes);
+    if (!attempted.rest) continue;
+    const auto before = cache->GetUsage();
+    const auto found = attempted.rest();
+    CAF_REQUIRE(found && found->newest == one.version);
+    fetched_bytes += value.size();
+    cached_bytes += cache->GetUsage() - before;
+  }
+  CAF_CHECK_LESS(cached_bytes, fetched_bytes / 4);
 }
 
 CAF_TEST(what the page cache has is not missed) {
