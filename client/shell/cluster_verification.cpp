@@ -99,7 +99,7 @@ class cluster_verification {
     open_.erase(partition.id);
     note(partition.id, found);
     // A replica that was not compared may still differ, so an earlier result is not cleared.
-    if (is_undecided(found) || (found.differing.empty() && found.agreeing.size() != partition.replicas.size()))
+    if (is_undecided(found) || (found.differing_numbers.empty() && found.agreeing.size() != partition.replicas.size()))
       return std::nullopt;
     const auto recorded = change_mode(connection_, {.partition = partition_id{partition.id}, .verified = verified});
     return recorded ? std::nullopt : std::optional(recorded.error());

@@ -45,9 +45,10 @@ struct checked_cluster : cluster {
 
   void flip_marked_bit() const {
     for (const auto& entry : fs::directory_iterator(data_directory(follower) / "data")) {
-      const auto at =
-          entry.path().extension() == ".sst" ? read_file(entry.path().string()).find(marked_value) : std::string::npos;
-      if (at == std::string::npos) continue;
+      const auto table = entry.path().extension() == ".sst" ? read_file(entry.path().string()) : "";
+      const auto at = table.find(marked_value);
+      // The index has a copy of the value, in a block that the node may read when it starts.
+      if (at == std::string::npos || table.find("nameindex") != std::string::npos) continue;
       std::fstream file(entry.path(), std::ios::in | std::ios::out | std::ios::binary);
       file.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(marked_value.front() ^ 1));
       return;
@@ -56,18 +57,18 @@ struct checked_cluster : cluster {
   }
 
   // As a defect of the program would: every checksum is right afterwards.
-  void change_marked_value() const {
+  void change_marked_value(persistence::family place) const {
     const auto store =
         persistence::open_rocksdb({.path = (data_directory(follower) / "data").string(), .kept = persistence::journal::none});
     CAF_REQUIRE(store.has_value());
-    const auto cursor = (*store)->cursor(persistence::family::main);
+    const auto cursor = (*store)->cursor(place);
     for (cursor->seek(""); cursor->is_valid() && cursor->value().find(marked_value) == std::string_view::npos;) cursor->next();
     CAF_REQUIRE(cursor->is_valid());
     std::string body(*persistence::unseal(cursor->key(), cursor->value()));
     body[body.find(marked_value)] ^= 1;
     persistence::seal(cursor->key(), body);
     const auto batch = (*store)->make_batch();
-    batch->put(persistence::family::main, cursor->key(), body);
+    batch->put(place, cursor->key(), body);
     CAF_REQUIRE(!(*store)->write(*batch, persistence::sync::no) && !(*store)->flush());
   }
 
@@ -125,7 +126,13 @@ CAF_TEST(a verification under load names the replica that differs) {
   for (int i = 0; i < 5; ++i) CAF_CHECK(says(nodes.verify(), "the replicas agree"));
 
   CAF_REQUIRE(nodes.stop(nodes.follower).has_value());
-  nodes.change_marked_value();
+  nodes.change_marked_value(persistence::family::index);
+  nodes.start_follower();
+  CAF_CHECK(says(nodes.verify(), ": " + name + " has a wrong index"));
+  CAF_CHECK(eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_replica_differs") == 1; }, interval));
+
+  CAF_REQUIRE(nodes.stop(nodes.follower).has_value());
+  nodes.change_marked_value(persistence::family::main);
   nodes.start_follower();
   const auto ran = nodes.verify();
   CAF_CHECK_EQUAL(ran.status, 1);
