@@ -113,7 +113,8 @@ std::vector<change_requests::request> change_requests::take_due(node_slot slot, 
                  "the node that leads partition 0 runs an older release that does not know this command; upgrade it first"});
   std::vector<request> due;
   for (auto& one : changes_) {
-    if (one.refusal || (one.sent_at != instant{} && now - one.sent_at < retry_interval)) continue;
+    // A repetition that the deadline cuts off would turn a certain failure into an unknown outcome.
+    if (one.refusal || (one.sent_at != instant{} && std::min(now - one.sent_at, one.deadline - now) < retry_interval)) continue;
     one.sent_at = now;
     ++one.at[slot];
     due.push_back(one.asked);

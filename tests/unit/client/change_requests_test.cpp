@@ -76,6 +76,17 @@ CAF_TEST(a request is soon repeated after a node says that it does not lead) {
   CAF_CHECK_EQUAL(heard, "1 permission_denied; ");
 }
 
+CAF_TEST(a request that no leader has taken is not repeated just before its deadline) {
+  ask(1, 1s);
+  CAF_CHECK_EQUAL(due(), 1u);
+  now += 900ms;
+  refuse(1, errc::not_leader);
+  now += 99ms;
+  CAF_CHECK_EQUAL(due(), 0u);
+  changes.end_late(now + 1ms);
+  CAF_CHECK_EQUAL(heard, "1 unavailable; ");
+}
+
 CAF_TEST(a late request ends as a timeout only if it was sent) {
   ask(1, 1s);
   CAF_CHECK_EQUAL(due(), 1u);
