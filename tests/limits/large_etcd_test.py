@@ -20,6 +20,8 @@ from wire import Http2, ask_http, fields_of, framed, http_request, to_protobuf
 OPTIONS = ["--partitions", "2"]
 PASSWORD = "horse-battery-staple"
 KV = "/etcdserverpb.KV/"
+# On a busy machine, a large deletion can outlast the default timeout, and its repetition would find nothing to delete.
+PATIENT = {"grpc-timeout": "60S"}
 
 
 def b64(data) -> str:
@@ -48,7 +50,7 @@ class Store:
 
     def call(self, path: str, message: dict) -> list[dict]:
         with Http2(self.port) as connection:
-            reply = connection.call(path, framed(to_protobuf(message)))
+            reply = connection.call(path, framed(to_protobuf(message)), PATIENT)
         assert reply.status == 0, (reply.status, reply.head, reply.reset)
         return [fields_of(one) for one in reply.messages()]
 
@@ -56,7 +58,7 @@ class Store:
         """Repeats a call that is refused as a whole because other calls hold the node's memory."""
         def once():
             with Http2(self.port) as connection:
-                reply = connection.call(path, framed(to_protobuf(message)))
+                reply = connection.call(path, framed(to_protobuf(message)), PATIENT)
             if "grpc-retry-pushback-ms" in reply.head and not list(reply.messages()):
                 return None
             assert reply.status == 0, (reply.status, reply.head, reply.reset)
@@ -186,7 +188,7 @@ class LargeRevisions(WithCluster):
         store.put_many([f"many/{number:04}".ljust(4000, "k") for number in range(2000)])
         with Http2(store.port) as connection:
             stream = store.watch(connection, {**grpc_span("many/"), (6, ""): 1})
-            self.assertEqual(store.ask("kv/deleterange", **span("many/"))["deleted"], "2000")
+            self.assertEqual(store.call_until_admitted(KV + "DeleteRange", grpc_span("many/"))[0][2], [2000])
             events = next_messages(connection, stream, 2)[1][11]
         self.assertEqual(sum(3 in fields_of(event) for event in events), 2000)
         self.assertEqual(store.count("many/"), 0)
@@ -210,7 +212,7 @@ class LargeRevisions(WithCluster):
         lease = store.ask("lease/grant", TTL=600)["ID"]
         store.put_many([f"nodes/{number:05}".ljust(400, "k") for number in range(15_000)], lease=lease)
         self.assertEqual(store.count("nodes/"), 15_000)
-        self.assertIn("header", store.ask("lease/revoke", ID=lease))
+        self.assertIn(1, store.call_until_admitted("/etcdserverpb.Lease/LeaseRevoke", {(1, ""): int(lease)})[0])
         self.assertEqual(store.count("nodes/"), 0)
 
 

@@ -12,7 +12,9 @@
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/data_store.hpp"
-#include "persistence/memory_store.hpp"
+#include "persistence/index/index_row.hpp"
+#include "persistence/record.hpp"
+#include "persistence/version_keys.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/loads/register_load.hpp"
@@ -43,17 +45,12 @@ void replace_map(persistence::data_directory& directory, const routing::partitio
   auto version = **known;
   version.value = shared_bytes(messages::encode(map));
 
-  const auto memory = std::make_shared<persistence::memory_store>();
-  auto scratch = persistence::data_store::open(memory, partition_id{0}, fail);
-  CAF_REQUIRE(scratch.has_value());
-  const std::vector<kv::mutation> mutations{{replica::partition_map_key, version}};
-  (*scratch)->apply({log_index{1}, version.modified, &mutations});
-  (*scratch)->write_out();
-
+  const std::string prefix(persistence::partition_bytes, '\0');
+  const auto stored = persistence::version_key(prefix, replica::partition_map_key, version.revision, false);
+  const auto row = persistence::row_key(prefix, persistence::presence::present, replica::partition_map_key);
   auto batch = directory.data()->make_batch();
-  const auto written = memory->cursor(persistence::family::main);
-  for (written->seek(""); written->is_valid(); written->next())
-    batch->put(persistence::family::main, written->key(), written->value());
+  batch->put(persistence::family::main, stored, persistence::encode_record(stored, version));
+  batch->put(persistence::family::index, row, persistence::encode_index_row(row, persistence::index_row_of(version)));
   CAF_REQUIRE(!directory.data()->write(*batch, persistence::sync::no));
   CAF_REQUIRE(!directory.data()->flush());
   CAF_REQUIRE(!directory.remember(map));

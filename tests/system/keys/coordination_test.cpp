@@ -795,15 +795,20 @@ CAF_TEST(a command at a terminal reads from the keyboard) {
       {"TERM", "dumb"}, {"PATH", std::getenv("PATH")}, {"KAHUNA_CONNECT", nodes.endpoint(1)}, {"PS1", "shell> "}};
   terminal shell({"/bin/bash", "--norc", "--noprofile", "--noediting", "-i"}, environment);
   CAF_CHECK(shell.shows("shell> "));
-  shell.type(cli_program() + " lock motd ttl 1m -- cat\r");
+  const temporary_directory files;
+  const auto id_file = (files.path() / "id").string();
+  shell.type(cli_program() + " lock motd ttl 1m -- sh -c 'echo $$ >" + id_file + "; exec cat'\r");
   CAF_CHECK(eventually(wait_max, [&] { return !notes_of(kahuna, "motd").empty(); }));
   shell.type("hello\r");
   CAF_CHECK(shell.shows("hello\r\nhello\r\n"));
   shell.type("\x1a");
   CAF_CHECK(shell.shows("Stopped"));
   CAF_CHECK(shell.shows("shell> "));
+  // The shell waits only for its own child. Until cat has stopped too, it could take the next line.
+  const auto state = "/proc/" + lines_of(read_file(id_file)).at(0) + "/stat";
+  CAF_CHECK(eventually(wait_max, [&] { return read_file(state).find(") T ") != std::string::npos; }));
   shell.type("fg\r");
-  CAF_CHECK(shell.shows("-- cat\r\n"));
+  CAF_CHECK(shell.shows("exec cat'\r\n"));
   shell.type("again\r");
   CAF_CHECK(shell.shows("again\r\nagain\r\n"));
   shell.type("\x04");

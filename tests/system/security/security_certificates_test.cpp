@@ -423,8 +423,8 @@ CAF_TEST(a node with wrong certificates does not start and says why) {
     CAF_CHECK(has(refused.error, words));
   };
   const auto mine = ours.node("n1");
-  check(ours.node("n2"), "is of node n2, but this is node n1; give --certs the folder of n1");
-  check(ours.user("ann"), "is of user ann, but this is node n1");
+  check(ours.node("n2"), "belongs to node n2, but this is node n1; give --certs the folder of n1");
+  check(ours.user("ann"), "belongs to user ann, but this is node n1");
   check(directory.path() / "nothing", "ca.crt: can't be read");
   fs::permissions(mine + "/tls.key", fs::perms::group_read | fs::perms::others_read, fs::perm_options::add);
   check(mine, "other users can read this key; chmod 600 " + mine + "/tls.key");
