@@ -78,7 +78,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"index.write_during_the_build_missed", "a key that the build has passed is written, and its row stays as it was", "fixed plain slices=1 keys=6 ephemeral=0 crashes=300"},
     {"index.departed_key_forgotten", "a later page of a list lacks a key that was deleted after its first page", "fixed plain calm ephemeral=0"},
     {"index.row_in_an_erased_run_missed", "a list jumps over a new row where it has once found only erased ones", "fixed plain calm slices=1 ephemeral=0"},
-    {"index.expired_key_loses_its_revision", "an expired key has no row, so its next set begins again at revision 0", "fixed plain calm ephemeral=0 expiries=2"},
+    {"index.expired_key_loses_its_revision", "an expired key has no row, so its next set begins again at revision 0", "fixed plain calm followers=100 ephemeral=0 expiries=2"},
     {"index.void_expiry_believed", "a key leaves the index at an expiry that was put off since", "fixed plain calm followers=100 expiries=2"},
     {"mode.write_after_answer", "a partition takes writes after it has answered that it is read-only", "operator modes"},
     {"mode.lost_with_leader", "a new leader does not know that its partition is read-only", "operator modes"},

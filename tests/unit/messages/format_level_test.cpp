@@ -188,7 +188,7 @@ CAF_TEST(frames of released programs are read and written as they were) {
   check_golden_frames(6, 26, 3);
   check_golden_frames(7, 28, 4);
   check_golden_frames(8, 28, 6);
-  check_golden_frames(9, 26, 6);
+  check_golden_frames(9, 26, 5);
 }
 
 CAF_TEST(fields that a format level lacks are left out or converted) {

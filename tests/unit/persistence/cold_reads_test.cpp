@@ -10,6 +10,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/random_bytes.hpp"
 #include "tests/support/rocksdb_cache.hpp"
 
 using namespace kahuna;
@@ -112,24 +113,28 @@ CAF_TEST(a cold key is missed once and never taken for absent) {
 CAF_TEST(a cold walk leaves out no key) {
   for (const bool is_reversed : {false, true})
     for (const auto live_at_ms : {std::optional<std::uint64_t>(), std::optional<std::uint64_t>(2'000)}) {
-      if (!open_cold()) return;
-      int keys = 0;
+      int keys = 0, rounds = 0;
       const auto count = [&](std::string_view, const kv::version* newest) {
         keys += newest != nullptr && newest->value.size() == 900 ? 1 : 0;
         return kv::version_reader::step{};
       };
-      const auto rounds = rounds_of([&] {
-        keys = 0;
-        return !store->walk_range({range_of_prefix("b/"), store->applied_stamp(), is_reversed, live_at_ms}, count);
-      });
+      // A read that would wait makes the kernel read ahead, and a fast disk may finish that before the read has given up.
+      for (int walk = 0; walk < 20 && rounds == 0; ++walk) {
+        if (!open_cold()) return;
+        rounds = rounds_of([&] {
+          keys = 0;
+          return !store->walk_range({range_of_prefix("b/"), store->applied_stamp(), is_reversed, live_at_ms}, count);
+        });
+        CAF_CHECK_EQUAL(keys, key_count);
+      }
       CAF_CHECK_GREATER(rounds, 0);
-      CAF_CHECK_EQUAL(keys, key_count);
     }
 }
 
 CAF_TEST(fetched large values leave the block cache to the index) {
   constexpr int large_keys = 128;
-  const std::string value(64 << 10, 'v');
+  prng dice(1);
+  const auto value = kahuna::testing::random_bytes(dice, 64 << 10);
   const auto stamp = timestamp_at(2'000);
   std::vector<kv::mutation> written;
   written.reserve(large_keys);
@@ -137,7 +142,7 @@ CAF_TEST(fetched large values leave the block cache to the index) {
   store->apply({store->applied_index() + 1, stamp, &written});
   store->checkpoint({});
   store->write_out();
-  CAF_REQUIRE(!disk->flush());
+  CAF_REQUIRE(!disk->flush() && !disk->merge(merging::everything));
   if (!open_cold()) return;
   std::size_t fetched_bytes = 0, cached_bytes = 0;
   for (const auto& one : written) {
@@ -151,6 +156,32 @@ CAF_TEST(fetched large values leave the block cache to the index) {
     cached_bytes += cache->GetUsage() - before;
   }
   CAF_CHECK_LESS(cached_bytes, fetched_bytes / 4);
+}
+
+CAF_TEST(a fetch returns no version that an unwritten one has replaced) {
+  // Without an index, the lookup needs the table files even if the newest version is in memory.
+  const shared_format_level level(format_level_of_index - 1);
+  const auto old = std::move(*data_store::open(disk, partition_id{1}, [](const error& failure) { CAF_FAIL(failure.message); }));
+  old->write_at(level);
+  const auto write = [&](int number, std::int64_t revision) {
+    const auto stamp = timestamp_at(2'000 + old->applied_index().value);
+    const std::vector<kv::mutation> one{{key_of(number), {revision, false, stamp, stamp, 0, std::string(8'000, 'v')}}};
+    old->apply({old->applied_index() + 1, stamp, &one});
+  };
+  constexpr int keys = 20;
+  for (int i = 0; i < keys; ++i) write(i, 0);
+  old->write_out();
+  CAF_REQUIRE(!disk->flush() && !disk->merge(merging::everything));
+  int fetches = 0;
+  for (int i = 0; i < keys; ++i) {
+    write(i, 1);
+    if (!leave_page_cache()) return;
+    const auto attempted = old->attempt_latest(key_of(i), kv::any_value_bytes);
+    fetches += attempted.rest ? 1 : 0;
+    if (const auto found = attempted.rest ? attempted.rest() : attempted.found)
+      CAF_CHECK(found->newest && found->newest->revision == 1);
+  }
+  CAF_CHECK_GREATER(fetches, 0);
 }
 
 CAF_TEST(what the page cache has is not missed) {

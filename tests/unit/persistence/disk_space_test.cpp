@@ -259,7 +259,7 @@ CAF_TEST(compacted files are deleted gradually unless the compaction was ordered
   const auto write_files = [&](int count) {
     for (int file = 0; file < count; ++file) {
       const auto batch = (*opened)->make_batch();
-      for (int i = 0; i < 16; ++i) batch->put(family::main, "key" + std::to_string(i), std::string(mib, 'v'));
+      for (int i = 0; i < 16; ++i) batch->put(family::window, "key" + std::to_string(i), std::string(mib, 'v'));
       CAF_REQUIRE(!(*opened)->write(*batch, sync::no));
       CAF_REQUIRE(!(*opened)->flush());
     }
@@ -272,7 +272,7 @@ CAF_TEST(compacted files are deleted gradually unless the compaction was ordered
   write_files(2);
   CAF_REQUIRE(!(*opened)->merge(merging::everything));
   CAF_CHECK(!has_trash());
-  // RocksDB compacts four new files by itself.
+  // RocksDB compacts four new files of this family by itself.
   write_files(4);
   CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(30), has_trash));
   CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(30), [&] { return !has_trash(); }));
@@ -305,7 +305,7 @@ CAF_TEST(a store goes on if its warnings find no room and does not count refused
   for (int file = 0; file < 6; ++file) {
     room->allow(mib, mib);
     const auto batch = (*opened)->make_batch();
-    for (const auto* key : {"a", "z"}) batch->put(family::main, key, std::string(mib, 'v'));
+    for (const auto* key : {"a", "z"}) batch->put(family::window, key, std::string(mib, 'v'));
     CAF_REQUIRE(!(*opened)->write(*batch, sync::no) && !(*opened)->flush());
   }
   std::filesystem::remove(warnings);
@@ -362,9 +362,9 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
       store.compact_what_fits();
     }
     CAF_CHECK_GREATER(store.file_bytes(), 12 * mib);
-    // Levels 0 and 1 may each rest just below 2 MiB. Four more files make level 0 due, and by then 8 MiB are free.
+    // Levels 0 and 1 may each rest just below 2 MiB. Sixteen more files make level 0 due, and by then 8 MiB are free.
     CAF_CHECK(shrinks_below(4 * mib + mib / 8, store, *room, room_bytes));
-    for (int file = 0; file < 4; ++file) add_overlapping_file(store, 0, 0, "");
+    for (int file = 0; file < 16; ++file) add_overlapping_file(store, 0, 0, "");
     CAF_CHECK(shrinks_below(3 * mib, store, *room, 8 * mib));
     for (int file = 0; file < 130; ++file) {
       const auto found = store.get(family::main, "key" + std::to_string(file));
@@ -385,10 +385,10 @@ CAF_TEST(one large file of level 0 is compressed where it fits into the room onl
     add_overlapping_file(store, keys, values, value);
     keys += values;
   };
-  // RocksDB merges these four files into level 1.
-  add_file(4);
+  // RocksDB merges these sixteen files into level 1.
+  add_file(1);
   const auto first = store.table_files().at(0);
-  for (int file = 1; file < 4; ++file) add_file(4);
+  for (int file = 1; file < 16; ++file) add_file(1);
   CAF_REQUIRE(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return !std::filesystem::exists(first); }));
   room->allow(7 * mib, mib);
   add_file(52);
