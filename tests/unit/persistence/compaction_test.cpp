@@ -313,7 +313,7 @@ CAF_TEST(a store reports its pressure and takes every write) {
     CAF_REQUIRE(!store.write(*store.make_batch(), sync::no));
     return store.write_pressure();
   };
-  CAF_CHECK(pressure_after(19) == store_pressure::none);
+  CAF_CHECK(pressure_after(31) == store_pressure::none);
   CAF_CHECK(pressure_after(1) == store_pressure::lagging);
   CAF_CHECK(pressure_after(50) == store_pressure::full);
   // Waiting would not help.

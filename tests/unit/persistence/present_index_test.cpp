@@ -132,6 +132,7 @@ class random_leader {
   }
 
   static constexpr std::uint64_t keys = 60;
+  bool has_sessions = true;  // which format level 3 cannot store
 
  private:
   void change(const std::string& key, logged_entry& entry) {
@@ -155,7 +156,7 @@ class random_leader {
     } else {
       const auto revision = versions.empty() ? 0 : versions.back().revision + 1;
       versions.push_back({revision, false, stamp, stamp, expiry, std::string(dice_.below(40), static_cast<char>(now_ms_)),
-                          dice_.chance(1, 4)});
+                          dice_.chance(1, 4) && has_sessions});
     }
     entry.mutations.push_back({key, versions.back()});
   }
@@ -215,6 +216,7 @@ void run_seed(std::uint64_t seed) {
   indexed_replica one(first_level, limits(), dice.below(4)), other(first_level, limits(), dice.below(4));
   one.disk->cool(2);
   for (int round = 0; round < 500; ++round) {
+    leader.has_sessions = first_level > 3 || round > 130;
     log.push_back(leader.next());
     if (round == 100) one.level.raise(format_level_of_index);
     if (round == 130) other.level.raise(format_level_of_index);
