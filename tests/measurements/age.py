@@ -6,7 +6,8 @@ young cluster. By default, five million expired keys then lie around its twelve 
 kept, and with the history limited.
 
 The time of flushes and compactions counts toward the writes.
-The load generator does the same work in each tenth. If its own CPU time changes, so has the speed of the machine.
+The load generator does the same work in each tenth. If its own CPU time changes, so has the speed of the machine, and the
+ratios are corrected by that change.
 """
 
 from __future__ import annotations
@@ -25,13 +26,13 @@ from tables import heading, row
 
 BUDGET_MIB, WRITES_A_ROUND, CLIENTS = 256, 40_000, 64
 # The CPU time of each kind of operation in the last tenth, compared with the second tenth.
-RATIO_MAX = 1.3
+RATIOS_MAX = {"set": 1.2, "get present": 1.2, "get absent": 1.2, "list": 1.3, "enqueue": 1.3, "dequeue": 1.3}
+KINDS = tuple(RATIOS_MAX)
 # The time of the first list after a restart, compared with the young cluster's. Each is the median of so many restarts.
 FIRST_LIST_RATIO_MAX, RESTARTS = 3, 5
 # The sessions of the workload last 30 seconds, and the nodes get another 20 to put them aside.
 EXPIRED_AFTER_S = 50
 LASTING_KEYS = 12
-KINDS = ("set", "get present", "get absent", "list", "enqueue", "dequeue")
 HISTORIES = {"kept": (), "limited": ("--history-max-revisions", "2", "--history-max-age", "1m")}
 
 
@@ -82,7 +83,9 @@ def age_cluster(options: argparse.Namespace, history: str) -> list[str]:
         old_ms = statistics.median(first_list_ms(cluster) for _ in range(RESTARTS))
     ratios = [last / second for last, second in zip(tenths[-1], tenths[1])]
     row("last / second", *(f"{ratio:.2f}" for ratio in ratios), "", "")
-    faults += [f"{kind} has become {ratio:.2f} times as expensive" for kind, ratio in zip(KINDS, ratios) if ratio > RATIO_MAX]
+    corrected = {kind: ratio / ratios[-1] for kind, ratio in zip(KINDS, ratios)}
+    row("corrected", *(f"{ratio:.2f}" for ratio in corrected.values()), "", "", "")
+    faults += [f"{kind} has become {ratio:.2f} times as expensive" for kind, ratio in corrected.items() if ratio > RATIOS_MAX[kind]]
     print(f"\nThe first list after a restart took {young_ms:.1f} ms in the young cluster, and {old_ms:.1f} ms in the old one.")
     if old_ms > FIRST_LIST_RATIO_MAX * young_ms:
         faults.append(f"the first list after a restart has become {old_ms / young_ms:.1f} times as slow")
