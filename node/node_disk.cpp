@@ -28,7 +28,7 @@ std::string trouble_of(const actors::disk_reading& disk) {
     case routing::disk_room::enough:
       return {};
     case routing::disk_room::tight:
-      return "the disk is nearly full, so history may be removed early: " + free;
+      return "the disk is tight, so history may be removed early: " + free;
     case routing::disk_room::full:
       return "the disk is full: " + free;
     case routing::disk_room::out:

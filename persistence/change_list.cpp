@@ -181,13 +181,9 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
   has_older_upto_.reset();
 
   const auto read = [&]<class T>(char kind, std::optional<T>& into) -> std::optional<error> {
-    const auto key = prefix_ + kind;
-    const auto record = store_.get(family::change, key);
-    if (!record) return damaged_list(record.error().message);
-    if (!*record) return std::nullopt;
-    auto decoded = decode_record<T>(key, **record);
-    if (!decoded) return damaged_list(decoded.error().message);
-    into = std::move(*decoded);
+    auto found = find_record<T>(store_, family::change, prefix_ + kind);
+    if (!found) return damaged_list(found.error().message);
+    into = std::move(*found);
     return std::nullopt;
   };
   if (auto damage = read(start_kind, begins_after_); damage || !begins_after_) return damage;

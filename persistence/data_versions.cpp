@@ -42,18 +42,6 @@ std::optional<error> damage_of(const store_cursor& cursor, partition_id partitio
   return error{errc::data_corrupted, "partition " + std::to_string(partition.value) + ": " + damage->message};
 }
 
-// A Source of key_lookup for fetches, whose values go into the cache of current values.
-struct fetched_source {
-  const ordered_store& store;
-
-  result<std::optional<std::string>> get(family f, std::string_view key) const {
-    return f == family::main ? store.get_once(f, key) : store.get(f, key);
-  }
-  std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const {
-    return store.cursor(f, std::move(range), how, steps);
-  }
-};
-
 }  // namespace
 
 // --- writing ------------------------------------------------------------------------------------------------------
@@ -139,7 +127,7 @@ kv::attempted_version data_store::attempt_latest(std::string_view key, std::uint
       for (const auto& fetch : missed) fetch();
       return std::optional<kv::bounded_version>();
     }};
-  return {.rest = [source = fetched_source{*store_}, lookup = std::move(lookup), key = std::string(key), row = std::move(row),
+  return {.rest = [&source = std::as_const(*store_), lookup = std::move(lookup), key = std::string(key), row = std::move(row),
                    value_bytes_max] {
     const key_lookup own{lookup.partition, lookup.prefix, key, lookup.reach};
     auto found = row ? own.newest(source, *row, value_bytes_max) : own.newest(source, value_bytes_max);

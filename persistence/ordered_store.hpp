@@ -99,8 +99,6 @@ class ordered_store {
   // Atomic; durable on return where `sync::yes`. An error means that nothing on this disk may be trusted further.
   virtual std::optional<error> write(store_batch& batch, sync s) = 0;
   virtual result<std::optional<std::string>> get(family f, std::string_view key) const = 0;
-  // The same, for a value that the caller keeps in a cache of its own.
-  virtual result<std::optional<std::string>> get_once(family f, std::string_view key) const { return get(f, key); }
   // The cursor sees and reads only this range.
   virtual std::unique_ptr<store_cursor> cursor(family f, key_range range = {}, reading how = reading::often,
                                                stepping steps = stepping::whole) const = 0;

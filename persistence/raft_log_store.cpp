@@ -96,10 +96,9 @@ std::optional<error> read_record(const ordered_store& store, partition_id partit
 }
 
 result<std::uint64_t> read_number(const ordered_store& store, const std::string& key) {
-  auto found = store.get(family::main, key);
+  const auto found = find_record<std::uint64_t>(store, family::main, key);
   if (!found) return found.error();
-  if (!*found) return std::uint64_t{0};
-  return decode_record<std::uint64_t>(key, **found);
+  return found->value_or(0);
 }
 
 // The number of the last batch. Error: data_corrupted where one of those before it, as far as they have slots, is missing.

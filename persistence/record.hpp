@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/base/errc.hpp"
 #include "messages/codec/codec.hpp"
@@ -38,6 +40,17 @@ result<T> decode_record(std::string_view key, std::string_view record) {
   const auto body = unseal(key, record);
   if (!body) return body.error();
   return messages::decode<T>(*body);
+}
+
+// Gets a record and decodes it. `source` is a write_behind or an ordered_store. Returns nullopt if there is no such record.
+template <class T, class Source, class Family>
+result<std::optional<T>> find_record(const Source& source, Family family, std::string_view key) {
+  const auto record = source.get(family, key);
+  if (!record) return record.error();
+  if (!*record) return std::optional<T>();
+  auto decoded = decode_record<T>(key, **record);
+  if (!decoded) return decoded.error();
+  return std::optional<T>(std::move(*decoded));
 }
 
 // --- keys ---------------------------------------------------------------------------------------------------------

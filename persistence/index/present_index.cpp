@@ -43,12 +43,10 @@ std::optional<error> present_index::open(const std::string& prefix, timestamp ap
   expiries_due_ = departed_bytes_ = 0;
   departed_.clear();
   erased_.clear();
-  const auto record = unwritten_.get(family::index, progress_key_);
-  if (!record) return damaged_index(record.error().message);
-  if (!*record) return std::nullopt;
-  auto found = decode_record<index_progress>(progress_key_, **record);
+  auto found = find_record<index_progress>(unwritten_, family::index, progress_key_);
   if (!found) return damaged_index(found.error().message);
   progress_ = std::move(*found);
+  if (!progress_) return std::nullopt;
   if (building_after() != nullptr) KAHUNA_SOMETIMES("index.found_half_built");
   if (building_after() != nullptr && KAHUNA_PLANTED("index.half_built_taken_for_whole"))
     progress_->built_upto = progress_->filled_upto = std::nullopt;

@@ -17,14 +17,8 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
-#include <rocksdb/filter_policy.h>
-#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
-#include <rocksdb/slice_transform.h>
-#include <rocksdb/sst_partitioner.h>
-#include <rocksdb/table.h>
-#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_batch.h>
 
 #include "core/base/check.hpp"
@@ -34,6 +28,7 @@
 #include "persistence/rocksdb/journal_files.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
+#include "persistence/rocksdb/family_options.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/manifest_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
@@ -48,13 +43,8 @@ namespace {
 // Erased keys give their place on disk back only when what holds them is written out and merged. Nothing else may come to
 // bring that about where a store only forgets: so it is asked for after so many.
 constexpr std::size_t erased_per_flush = 50'000;
-// A file of the log or the index in which so many of so many neighbouring keys are erasures is merged soon.
-constexpr std::size_t erased_window = 4'096;
-constexpr std::size_t erased_in_window = 1'024;
 // What an erased row of the index and its erasure take in the files, about.
 constexpr std::uint64_t erased_row_bytes = 64;
-// The index's levels and files are smaller by this factor, because it is merged more often.
-constexpr std::size_t index_part = 4;
 
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
@@ -66,15 +56,6 @@ constexpr std::size_t written_piece_bytes = 256 << 10;
 // So many of the places of what was erased are measured at a time.
 constexpr std::size_t ranges_measured = 16;
 
-// A store's files, by its write buffer: what is merged at a time, and so the room that merging needs, is a small multiple of it.
-constexpr std::size_t buffers_a_file = 2;
-constexpr std::size_t buffers_of_first_level = 8;
-constexpr std::size_t files_merged_max = 10;
-// A shortened log frees its space only when this many new files are merged. RocksDB's 4 would take over 300 MiB for 90 MiB of entries.
-constexpr std::size_t newest_log_files_merged = 3;
-// The present does not search the versions, so they are merged later than the other families, and thus rewritten less often.
-constexpr int newest_version_files_merged = 16;
-
 // While RocksDB itself merges some of the files that are to be merged, the others wait; for so long at a time, and not longer than a minute.
 constexpr std::chrono::milliseconds compaction_pause{100};
 constexpr int compaction_pauses_max = 600;
@@ -82,17 +63,8 @@ constexpr int compaction_pauses_max = 600;
 // Flushes and merges of all stores run on two threads each, so that neither the log nor the data waits for the other.
 constexpr int threads_of_each_kind = 2;
 
-// Writes wait while so many memtables of a family are full and not flushed. The store lags with one less.
-constexpr int memtables_max = 3;
 // The data lags, or its writes wait, with so many files on level 0. A follower cannot slow its leader down, so it needs the leeway.
 constexpr std::uint64_t files_lagging = 32, files_max = 64;
-
-// Large values would push the rows of the index out of the block cache. But RocksDB caches either all blocks of a get or none, and
-// the blocks that lead to the values are worth keeping. So one in so many of these gets is cached.
-constexpr unsigned gets_once_per_cached = 16;
-
-// Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
-constexpr int young_levels = 2;
 
 constexpr std::array<const char*, family_count> family_names{"default", "window", "meta", "transaction", "change", "session", "index"};
 
@@ -144,57 +116,6 @@ class compaction_listener final : public rocksdb::EventListener {
 
   std::atomic<int> begun_{0};
   std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
-};
-
-// Tables keep this name. With another one their filters would be ignored.
-class group_prefix final : public rocksdb::SliceTransform {
- public:
-  explicit group_prefix(const key_groups& groups) : groups_(groups) {}
-  const char* Name() const override { return "kahuna.group_prefix"; }
-  bool InDomain(const rocksdb::Slice& key) const override { return !groups_.of(key.ToStringView()).empty(); }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return groups_.of(key.ToStringView()); }
-
- private:
-  key_groups groups_;
-};
-
-class nearby_prefix final : public rocksdb::SliceTransform {
- public:
-  explicit nearby_prefix(const nearby_writes& nearby) : nearby_(nearby) {}
-  const char* Name() const override { return "kahuna.nearby_prefix"; }
-  bool InDomain(const rocksdb::Slice& key) const override { return nearby_.concern(key.size()); }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return {key.data(), nearby_.prefix_bytes}; }
-
- private:
-  nearby_writes nearby_;
-};
-
-// Each large value has a block of its own, so that it is not read with its neighbours. The option block_size_deviation would do
-// that too, but it also shrinks the blocks of filters and indexes to a hundredth, whose pinned lists then fill the block cache.
-class separate_large_values final : public rocksdb::FlushBlockPolicyFactory {
- public:
-  const char* Name() const override { return "kahuna.separate_large_values"; }
-  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& table,
-                                                 const rocksdb::BlockBuilder& block) const override {
-    constexpr int empty_percent_max = 99;  // RocksDB takes 100 for 0
-    return rocksdb::FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(table.block_size, empty_percent_max, block);
-  }
-};
-
-// RocksDB would move a file down unchanged if it overlaps no other, and its erasures would then stay on the last level.
-class rewrite_moved_files final : public rocksdb::SstPartitionerFactory {
- public:
-  const char* Name() const override { return "kahuna.rewrite_moved_files"; }
-  std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(const rocksdb::SstPartitioner::Context&) const override {
-    return std::make_unique<partitioner>();
-  }
-
- private:
-  struct partitioner final : rocksdb::SstPartitioner {
-    const char* Name() const override { return "kahuna.rewrite_moved_files"; }
-    rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest&) override { return rocksdb::kNotRequired; }
-    bool CanDoTrivialMove(const rocksdb::Slice&, const rocksdb::Slice&) override { return false; }
-  };
 };
 
 // The column families that there are, and those that are made when something is first written there. Thread safe.
@@ -321,10 +242,20 @@ class rocksdb_store final : public ordered_store {
     return std::nullopt;
   }
 
-  result<std::optional<std::string>> get(family f, std::string_view key) const override { return get(f, key, true); }
-
-  result<std::optional<std::string>> get_once(family f, std::string_view key) const override {
-    return get(f, key, gets_once_++ % gets_once_per_cached == 0);
+  result<std::optional<std::string>> get(family f, std::string_view key) const override {
+    auto* const place = families_.find(f);
+    if (place == nullptr) return std::optional<std::string>();
+    std::string value;
+    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
+    const table_call call;
+    const auto status = db_->Get(rocksdb::ReadOptions(), place, slice(key), &value);
+    if (call.has_missed()) {
+      note_missed_get(*this, f, key);
+      return error{errc::data_corrupted, std::string(not_in_memory)};
+    }
+    if (status.IsNotFound()) return std::optional<std::string>();
+    if (!status.ok()) return error{errc::data_corrupted, settings_.path + ": " + status.ToString()};
+    return std::optional(std::move(value));
   }
 
   std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
@@ -445,24 +376,6 @@ class rocksdb_store final : public ordered_store {
     return !erased_rows_.take_due([](const key_range&) { return std::uint64_t{0}; }, merging::where_due, steady_now()).empty();
   }
 
-  result<std::optional<std::string>> get(family f, std::string_view key, bool fills_cache) const {
-    auto* const place = families_.find(f);
-    if (place == nullptr) return std::optional<std::string>();
-    std::string value;
-    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
-    const table_call call;
-    rocksdb::ReadOptions options;
-    options.fill_cache = fills_cache;
-    const auto status = db_->Get(options, place, slice(key), &value);
-    if (call.has_missed()) {
-      note_missed_get(*this, f, key);
-      return error{errc::data_corrupted, std::string(not_in_memory)};
-    }
-    if (status.IsNotFound()) return std::optional<std::string>();
-    if (!status.ok()) return error{errc::data_corrupted, settings_.path + ": " + status.ToString()};
-    return std::optional(std::move(value));
-  }
-
   store_pressure measure_pressure() const {
     if (settings_.kept == journal::own) return store_pressure::none;
     std::uint64_t memtables = 0, files = 0;
@@ -568,7 +481,6 @@ class rocksdb_store final : public ordered_store {
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
-  mutable std::atomic<unsigned> gets_once_{0};
   mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
   mutable tombstone_space tombstone_space_;
@@ -620,70 +532,6 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   return options;
 }
 
-rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, family f) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = settings.block_cache;
-  // Indexes and filters grow with the data. So they are read in small blocks, and stay in memory only as long as the cache has room.
-  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-  table.partition_filters = true;
-  table.cache_index_and_filter_blocks = true;
-  // The list of those blocks stays in the cache: with long keys it may be larger than a shard, and each seek would read it again.
-  table.pin_top_level_index_and_filter = true;
-  table.metadata_block_size = 16 << 10;  // has several of the longest keys
-  rocksdb::ColumnFamilyOptions options;
-  // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default.
-  table.format_version = 5;
-  options.level_compaction_dynamic_level_bytes = false;
-  // With fast_checksum.cpp, this is faster than the default. Each table names its own kind of checksum.
-  table.checksum = rocksdb::kCRC32c;
-  const auto unit_bytes = std::max(settings.compaction_unit_bytes, settings.write_buffer_bytes);
-  if (settings.kept == journal::own) {
-    // What is in the log is read by walking along it, and most of it is gone before it comes to be merged.
-    options.compression = rocksdb::kNoCompression;
-    options.level0_file_num_compaction_trigger = static_cast<int>(newest_log_files_merged * unit_bytes / settings.write_buffer_bytes);
-    // Not the data's files: locks and collected history erase a part of each, and merging it soon rewrote the whole first level.
-    // tombstone_space finds what is worth merging there.
-    options.table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
-  } else {
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-    // A filter then has one entry for all versions of a key, and serves the seek for the newest one.
-    if (settings.groups && f == family::main) {
-      options.prefix_extractor = std::make_shared<group_prefix>(*settings.groups);
-      table.whole_key_filtering = false;
-    }
-    table.flush_block_policy_factory = std::make_shared<separate_large_values>();
-    // A block of a filter ends at a quarter of metadata_block_size, so a lookup that misses the cache reads one page of it.
-    table.block_size_deviation = 75;
-    // With the exact last key of each block in the index, a seek does not read the value before its key.
-    table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
-    // A large value has an entry of its own there, which takes less than half the space if it shares its key's beginning.
-    table.index_block_restart_interval = 16;
-    // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
-    options.compression_per_level.assign(young_levels, rocksdb::kNoCompression);
-    options.compression_per_level.push_back(rocksdb::kLZ4Compression);
-  }
-  options.write_buffer_size = settings.write_buffer_bytes;
-  // The data is written by threads that must not block, and that heed write_pressure() instead.
-  options.max_write_buffer_number = settings.kept == journal::own ? memtables_max : 2 * memtables_max;
-  // Without room for a compaction, RocksDB would block writes for ever.
-  options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
-  options.target_file_size_base = buffers_a_file * unit_bytes;
-  options.max_bytes_for_level_base = buffers_of_first_level * unit_bytes;
-  if (settings.kept == journal::none && f == family::main) options.level0_file_num_compaction_trigger = newest_version_files_merged;
-  if (f == family::index) {
-    options.table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
-    options.sst_partitioner_factory = std::make_shared<rewrite_moved_files>();
-    options.target_file_size_base /= index_part;
-    options.max_bytes_for_level_base /= index_part;
-  }
-  options.max_compaction_bytes = files_merged_max * options.target_file_size_base;
-  if (settings.nearby) options.memtable_insert_with_hint_prefix_extractor = std::make_shared<nearby_prefix>(*settings.nearby);
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  return options;
-}
-
 rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHandle*& found) {
   const std::unique_lock guard(making_);
   found = find(f);
@@ -698,8 +546,9 @@ rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHand
 
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
   // Few shards, since each has to hold blocks with the largest values.
-  // No half is reserved for indexes and filters: once pinned blocks had the other half, no block of data would stay.
-  return rocksdb::NewLRUCache(bytes, 2, /*strict_capacity_limit=*/false, /*high_pri_pool_ratio=*/0);
+  // By RocksDB's default, half of the cache is for blocks that were read again, so large values cannot push out the index.
+  // New blocks share the other half with the pinned ones, which must therefore stay few (separate_large_values).
+  return rocksdb::NewLRUCache(bytes, 2);
 }
 
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& wanted) {

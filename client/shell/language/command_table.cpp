@@ -270,7 +270,7 @@ std::vector<command_row> make_table() {
       {"cluster compact", group::operators, blank(inspection::compact), {}, {},
        "run a compaction on every node to free disk space, which may take minutes"},
       {"cluster verify", group::operators, blank(inspection::verify), {}, {},
-       "compare the replicas of every partition, and name a node whose data differs; this may take minutes"},
+       "compare the replicas of every partition and their indexes, and name a node that differs; this may take minutes"},
       {"cluster promote", group::operators, blank(inspection::promote), {},
        {{"wait", "TIME", "wait this long for the newest backups to be written (default: 30s)", time(&operator_command::wait_ms, some_time, 1, patience_ms_max)},
         {"anyway", "", "open the standby as it is, although there may be newer backups", flag(&operator_command::is_anyway)}},

@@ -131,8 +131,8 @@ CAF_TEST(a cold walk leaves out no key) {
     }
 }
 
-CAF_TEST(fetched large values leave the block cache to the index) {
-  constexpr int large_keys = 128;
+CAF_TEST(large values that are read once do not push the index out of the block cache) {
+  constexpr int large_keys = 768;
   prng dice(1);
   const auto value = kahuna::testing::random_bytes(dice, 64 << 10);
   const auto stamp = timestamp_at(2'000);
@@ -144,18 +144,11 @@ CAF_TEST(fetched large values leave the block cache to the index) {
   store->write_out();
   CAF_REQUIRE(!disk->flush() && !disk->merge(merging::everything));
   if (!open_cold()) return;
-  std::size_t fetched_bytes = 0, cached_bytes = 0;
-  for (const auto& one : written) {
-    leave_page_cache();
-    const auto attempted = store->attempt_latest(one.key, kv::any_value_bytes);
-    if (!attempted.rest) continue;
-    const auto before = cache->GetUsage();
-    const auto found = attempted.rest();
-    CAF_REQUIRE(found && found->newest == one.version);
-    fetched_bytes += value.size();
-    cached_bytes += cache->GetUsage() - before;
-  }
-  CAF_CHECK_LESS(cached_bytes, fetched_bytes / 4);
+  CAF_REQUIRE_GREATER(large_keys * value.size(), cache->GetCapacity());
+  for (int again = 0; again < 2; ++again) CAF_REQUIRE(store->latest(key_of(0)).value());
+  for (const auto& one : written) CAF_REQUIRE(store->latest(one.key).value() == one.version);
+  leave_page_cache();
+  CAF_CHECK_EQUAL(rounds_of([&] { return store->latest(key_of(0)).has_value(); }), 0);
 }
 
 CAF_TEST(a fetch returns no version that an unwritten one has replaced) {

@@ -260,6 +260,17 @@ CAF_TEST(a file pins less than a thousandth of its size in the block cache) {
   CAF_CHECK_LESS(data.cache->GetPinnedUsage(), data.disk->file_bytes() / 1'000);
 }
 
+CAF_TEST(a read of an old revision skips the files that have only other revisions of its key) {
+  constexpr std::int64_t files = 12;
+  aged data;
+  for (std::int64_t revision = 0; revision < files; ++revision) {
+    for (std::uint64_t i = 0; i < 3; ++i) data.write(item(i), revision, "v");
+    data.flush();
+  }
+  const auto cost = data.cost_of([&] { CAF_CHECK(data.store->at_revision(item(1), 0).value()); });
+  CAF_CHECK_GREATER_OR_EQUAL(cost.bloom_sst_miss_count, files - 2u);
+}
+
 CAF_TEST(a read of one key passes neither removed keys nor the values of its neighbours) {
   aged data;
   std::vector<kv::removal> removed;
