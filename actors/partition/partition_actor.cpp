@@ -262,14 +262,19 @@ void sweep(self_pointer self, const sweep_tick& due) {
   auto& state = self->state;
   const auto all = state.driver->partitions();
   const auto at = std::lower_bound(all.begin(), all.end(), due.partition.value_or(partition_id{}));
-  if (at == all.end()) return;
-  state.driver->find(*at)->step(kv::sweep{state.settings.clock->now(), due.history}, now_of(*self));
+  if (at == all.end()) return state.sweeps.end();
+  const auto began = now_of(*self);
+  state.driver->find(*at)->step(kv::sweep{state.settings.clock->now(), due.history}, began);
+  const auto pause = state.sweeps.note_step(began, now_of(*self));
   auto& work = state.driver->find(*at)->background();
   if (work.take_history_news())
     post(self, state.cluster, history_measured{*at, work.census().usage(), work.census().has_seen_shortage(), work.sweep_progress()});
   if (const auto is_building = work.take_index_news())
     state.settings.events->write(severity::info, *is_building ? "building the index" : "index built", {{"partition", std::to_string(at->value)}});
-  if (const auto next = std::next(at); next != all.end()) post_to_self<partition_message>(self, sweep_tick{due.history, *next});
+  const auto next = std::next(at);
+  if (next == all.end()) return state.sweeps.end();
+  sweep_tick rest{due.history, *next};
+  pause == duration{} ? post_to_self<partition_message>(self, std::move(rest)) : post_to_self<partition_message>(self, std::move(rest), pause);
 }
 
 }  // namespace
@@ -405,7 +410,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         deliver_moves(self);
         post(self, current.transaction_manager, node_tick{});
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
-        sweep(self, due);
+        if (current.sweeps.begin(now_of(*self))) sweep(self, due);
         finish_turn(self);
       },
       // What was proposed and not heard of was promised to nobody.

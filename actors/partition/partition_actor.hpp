@@ -18,12 +18,9 @@
 #include "core/base/store_pressure.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/partition/partition_options.hpp"
+#include "core/kv/partition/time_budget.hpp"
 #include "core/replica/system_records.hpp"
 #include "messages/codec/shared_format_level.hpp"
-
-namespace kahuna::kv {
-class time_budget;
-}
 
 namespace kahuna::replica {
 class log_driver;
@@ -82,6 +79,7 @@ struct partition_state {
   // Of the partitions that have sent a move_step to this log.
   std::map<partition_id, home_of_carried> homes;
   std::vector<kv::joint_commit> joint_commits;  // for the end of this turn
+  kv::sweep_rounds sweeps;
   bool is_drain_sent = false;
   bool is_pause_timed = false;  // a pause_ended is on its way
   bool is_fault_told = false;

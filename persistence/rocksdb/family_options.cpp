@@ -8,15 +8,11 @@
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
-#include <rocksdb/utilities/table_properties_collectors.h>
 
 namespace kahuna::persistence {
 
 namespace {
 
-// A file of the log or the index in which so many of so many neighbouring keys are erasures is merged soon.
-constexpr std::size_t erased_window = 4'096;
-constexpr std::size_t erased_in_window = 1'024;
 // The index's levels and files are smaller by this factor, because it is merged more often.
 constexpr std::size_t index_part = 4;
 
@@ -28,8 +24,9 @@ constexpr std::size_t files_merged_max = 10;
 // A shortened log frees its space only when this many new files are merged. RocksDB's 4 would take over 300 MiB for 90 MiB of
 // entries.
 constexpr std::size_t newest_log_files_merged = 3;
-// The present does not search the versions, so they are merged later than the other families, and thus rewritten less often.
-constexpr int newest_version_files_merged = 16;
+// The present does not search the versions or the list of changes. They are therefore merged later than the other families,
+// and rewritten less often.
+constexpr int newest_history_files_merged = 16;
 
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
@@ -87,7 +84,8 @@ class rewrite_moved_files final : public rocksdb::SstPartitionerFactory {
 
 }  // namespace
 
-rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, family f) {
+rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, family f,
+                                            const std::shared_ptr<erased_rows>& erased) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = settings.block_cache;
   // Indexes and filters grow with the data. So they are read in small blocks, and stay in memory only as long as the cache has
@@ -113,8 +111,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
         static_cast<int>(newest_log_files_merged * unit_bytes / settings.write_buffer_bytes);
     // Not the data's files: locks and collected history erase a part of each, and merging it soon rewrote the whole first
     // level. tombstone_space finds what is worth merging there.
-    options.table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
+    options.table_properties_collector_factories.push_back(compact_erasures_soon());
   } else {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     // A filter has an entry for each version, which serves its get. It then also has one for each key, which serves seeks.
@@ -138,11 +135,10 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
   options.target_file_size_base = buffers_a_file * unit_bytes;
   options.max_bytes_for_level_base = buffers_of_first_level * unit_bytes;
-  if (settings.kept == journal::none && f == family::main)
-    options.level0_file_num_compaction_trigger = newest_version_files_merged;
+  if (settings.kept == journal::none && (f == family::main || f == family::change))
+    options.level0_file_num_compaction_trigger = newest_history_files_merged;
   if (f == family::index) {
-    options.table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
+    options.table_properties_collector_factories.push_back(erased);
     options.sst_partitioner_factory = std::make_shared<rewrite_moved_files>();
     options.target_file_size_base /= index_part;
     options.max_bytes_for_level_base /= index_part;

@@ -43,8 +43,6 @@ namespace {
 // Erased keys give their place on disk back only when what holds them is written out and merged. Nothing else may come to
 // bring that about where a store only forgets: so it is asked for after so many.
 constexpr std::size_t erased_per_flush = 50'000;
-// What an erased row of the index and its erasure take in the files, about.
-constexpr std::uint64_t erased_row_bytes = 64;
 
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
@@ -122,8 +120,9 @@ class compaction_listener final : public rocksdb::EventListener {
 class family_handles {
  public:
   // `found`: in the order of `family`; nullptr where it is not there yet.
-  family_handles(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& found, const rocksdb_settings& settings)
-      : db_(db), settings_(settings) {
+  family_handles(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& found, const rocksdb_settings& settings,
+                 std::shared_ptr<erased_rows> erased)
+      : db_(db), settings_(settings), erased_rows_(std::move(erased)) {
     for (std::size_t i = 0; i < found.size(); ++i) handles_[i] = found[i];
   }
 
@@ -149,6 +148,7 @@ class family_handles {
  private:
   rocksdb::DB& db_;
   const rocksdb_settings& settings_;
+  const std::shared_ptr<erased_rows> erased_rows_;
   std::array<std::atomic<rocksdb::ColumnFamilyHandle*>, family_count> handles_{};
   std::shared_mutex making_;
 };
@@ -201,9 +201,9 @@ class rocksdb_batch final : public store_batch {
 class rocksdb_store final : public ordered_store {
  public:
   rocksdb_store(std::unique_ptr<rocksdb::Env> environment, std::unique_ptr<rocksdb::DB> db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions)
-      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_),
-        own_compactions_(std::move(own_compactions)) {}
+                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions, std::shared_ptr<erased_rows> erased)
+      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_, erased),
+        own_compactions_(std::move(own_compactions)), erased_rows_(std::move(erased)) {}
 
   ~rocksdb_store() override {
     compacting_.stop();
@@ -235,10 +235,7 @@ class rocksdb_store final : public ordered_store {
       erased_ = 0;
       begin_flush();
     }
-    if (changes.erased_rows() != 0) {
-      const std::lock_guard guard(erased_lock_);
-      erased_rows_.note({}, changes.erased_rows() * erased_row_bytes, steady_now());
-    }
+    if (changes.erased_rows() != 0) erased_rows_->note(changes.erased_rows());
     return std::nullopt;
   }
 
@@ -320,7 +317,7 @@ class rocksdb_store final : public ordered_store {
 
   void compact_what_fits() override {
     if (settings_.room && !compacting_.is_stopped()) newest_.relieve(families_.all(), settings_.room->left());
-    if (take_due_rows()) begin_flush();
+    if (erased_rows_->take_due()) begin_flush();
     measure_pressure();
   }
 
@@ -368,12 +365,6 @@ class rocksdb_store final : public ordered_store {
     later.wait = false;
     later.allow_write_stall = true;  // rather than waiting here until there is no danger of one
     families_.flush(later).PermitUncheckedError();  // the next one will do as well
-  }
-
-  // Lists step over the index's erased rows, however small their share of the files is. Once they are flushed, RocksDB merges them by itself.
-  bool take_due_rows() {
-    const std::lock_guard guard(erased_lock_);
-    return !erased_rows_.take_due([](const key_range&) { return std::uint64_t{0}; }, merging::where_due, steady_now()).empty();
   }
 
   store_pressure measure_pressure() const {
@@ -484,7 +475,7 @@ class rocksdb_store final : public ordered_store {
   mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
   mutable tombstone_space tombstone_space_;
-  tombstone_space erased_rows_;  // of the index, as one part
+  std::shared_ptr<erased_rows> erased_rows_;
 };
 
 // RocksDB keeps each of its tables open. Where a process may open few files an eighth of them has to do for a store; it opens the others as it
@@ -537,7 +528,7 @@ rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHand
   found = find(f);
   if (found != nullptr) return rocksdb::Status::OK();
   const auto place = static_cast<std::size_t>(f);
-  auto status = db_.CreateColumnFamily(family_options(settings_, f), family_names[place], &found);
+  auto status = db_.CreateColumnFamily(family_options(settings_, f, erased_rows_), family_names[place], &found);
   if (status.ok()) handles_[place].store(found, std::memory_order_release);
   return status;
 }
@@ -582,8 +573,9 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
     for (std::size_t i = 1; i < family_names.size(); ++i)
       if (i < families_from_the_beginning || std::ranges::find(there, family_names[i]) != there.end()) families.push_back(i);
   }
+  const auto erased = std::make_shared<erased_rows>();
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings, static_cast<family>(i)));
+  for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings, static_cast<family>(i), erased));
   std::vector<rocksdb::ColumnFamilyHandle*> opened;
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(options, settings.path, descriptors, &opened, &db);
@@ -596,7 +588,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
   for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(
-      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions));
+      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions, erased));
 }
 
 }  // namespace kahuna::persistence

@@ -54,8 +54,10 @@ bool tombstone_space::has_due(const measure& bytes_of, merging what, instant now
 
 std::vector<tombstone_space::part> tombstone_space::take_due(const measure& bytes_of, merging what, instant now) {
   std::vector<part> due;
+  if (!has_due(bytes_of, what, now)) return due;
+  const measure half_of = [&](const key_range& range) { return bytes_of(range) / 2; };
   for (auto entry = parts_.begin(); entry != parts_.end();) {
-    if (!is_due(entry->second, bytes_of, what, now)) {
+    if (!is_due(entry->second, half_of, what, now + timeout)) {
       ++entry;
       continue;
     }

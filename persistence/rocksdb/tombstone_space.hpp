@@ -43,7 +43,8 @@ class tombstone_space {
     instant last;
   };
 
-  // The returned parts count as merged; if merging fails, note them again.
+  // If a part is due, this also returns those that are halfway there, because the newest files hold all parts and are
+  // rewritten for each merge. The returned parts count as merged; if merging fails, note them again.
   std::vector<part> take_due(const measure& bytes_of, merging what, instant now);
 
   std::uint64_t bytes() const;

@@ -41,6 +41,8 @@ std::uint64_t history_scope::* cursor_of(pass_kind kind) {
   return kind == pass_kind::replace ? &history_scope::replaced_below_ms : &history_scope::counted_below_ms;
 }
 
+const history_pass::place history_pass::first_version{0, false};
+
 bool history_pass::has_span() const {
   for (std::size_t scope = 0; scope < scopes_.size(); ++scope)
     if (ends_ms_[scope] > scopes_[scope].*cursor_of(kind_)) return true;
@@ -91,7 +93,7 @@ void history_pass::add_row(const change_row& row) {
   if (kind_ == pass_kind::count) {
     written.revision = lowest_kept(row.revision, cursors.revisions_max);
     if (!has_replaced || written.is_tombstone || written.revision == 0) return;
-  } else if (written == place{0, false} || row_ms < cursors.replaced_below_ms) {
+  } else if (written == first_version || row_ms < cursors.replaced_below_ms) {
     has_replaced = false;
   }
   auto& todo = tasks_[std::string(row.key)];
@@ -219,7 +221,7 @@ result<bool> history_pass::run(const partition_store& store, const std::string& 
 
 result<bool> history_pass::remove_older(const partition_store& store, const std::string& key, task& todo,
                                         removed_history& out) {
-  if (!todo.after) return true;
+  if (!todo.after || *todo.after == first_version) return true;
   const auto end_ms = ends_ms_[scope_of(scopes_, key)];
   bool is_over = true;
   const auto look_at = [&](std::string_view, const version& older) {

@@ -109,6 +109,8 @@ class history_pass {
     friend auto operator<=>(const place&, const place&) = default;
   };
 
+  static const place first_version;
+
   // The part of one key's history that is to be examined.
   struct task {
     std::optional<place> after{};  // only older versions; nullopt: none, unless the key is absent

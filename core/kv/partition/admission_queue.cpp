@@ -8,14 +8,6 @@
 
 namespace kahuna::kv {
 
-void time_budget::spend(instant began, instant ended) {
-  constexpr duration debt_max = std::chrono::microseconds(2'500);
-  const auto idle = std::clamp<duration>(began - spent_at_, {}, std::chrono::hours(1));
-  debt_ = std::max(debt_ - idle * 3 / 4, duration{}) + (ended - began) / 4;
-  spent_at_ = ended;
-  if (debt_ > debt_max) paused_until_ = ended + debt_ * 4 / 3;
-}
-
 void admission_queue::admit(host& log, partition_id partition, std::span<partition_request> requests,
                             const std::shared_ptr<const memory_claim>& held, instant now) {
   // A replica that does not lead refuses everything at once, except reads that have their leader's read index.

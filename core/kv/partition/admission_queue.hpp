@@ -22,21 +22,9 @@
 #include <vector>
 
 #include "core/kv/partition/partition_core.hpp"
+#include "core/kv/partition/time_budget.hpp"
 
 namespace kahuna::kv {
-
-// Three quarters of a thread's time, in bursts of 10 ms. The logs that share a thread share one.
-class time_budget {
- public:
-  void spend(instant began, instant ended);
-  // How long the next work has to wait; 0: not at all.
-  duration pause_at(instant now) const { return std::max(paused_until_ - now, duration{}); }
-
- private:
-  duration debt_{};  // the time that the work took, less three quarters of the time that passed
-  instant spent_at_{};
-  instant paused_until_{};
-};
 
 class admission_queue {
  public:

@@ -93,6 +93,16 @@ CAF_TEST(a busy part is due after a minute and a small one never) {
   CAF_CHECK_EQUAL(space.bytes(), 6100u);
 }
 
+CAF_TEST(parts that are halfway due are merged together with one that is due) {
+  tombstone_space space;
+  space.note({"aaaa", "aaab"}, 25 * mib, at(1));
+  space.note({"bbbb", "bbbc"}, 13 * mib, at(3));
+  space.note({"cccc", "cccd"}, 12 * mib, at(1));
+  CAF_CHECK(space.take_due(all_take(100 * mib), merging::where_due, at(3)).empty());
+  CAF_CHECK_EQUAL(space.take_due(all_take(100 * mib), merging::where_due, at(4)).size(), 2u);
+  CAF_CHECK_EQUAL(space.bytes(), 12 * mib);
+}
+
 CAF_TEST(what is erased counts once the views that were open before it are closed) {
   tombstone_space space;
   space.note({"aaaa1", "aaaa2"}, mib, at(1));

@@ -183,6 +183,32 @@ CAF_TEST(the first list after a start meets neither dead keys nor their erased r
   }
 }
 
+CAF_TEST(scattered erased rows have the index rewritten only when the erasing has paused) {
+  const aged data;
+  constexpr std::uint64_t rows = 40'000;
+  const auto write = [&](std::uint64_t from, std::uint64_t to, bool erases_half) {
+    const auto batch = data.disk->make_batch();
+    for (auto i = from; i < to; ++i)
+      erases_half && i % 2 == 0 ? batch->erase(family::index, item(i)) : batch->put(family::index, item(i), "row");
+    CAF_REQUIRE(!data.disk->write(*batch, sync::no));
+  };
+  write(0, rows, false);
+  CAF_REQUIRE(!data.disk->merge(merging::everything));
+  const auto whole = data.disk->table_files();
+  const auto is_rewritten = [&] {
+    const auto now = data.disk->table_files();
+    return std::ranges::any_of(whole, [&](const auto& file) { return std::ranges::count(now, file) == 0; });
+  };
+  write(0, rows / 4, true);
+  CAF_REQUIRE(!data.disk->flush());
+  CAF_CHECK(!kahuna::testing::eventually(std::chrono::seconds(1), is_rewritten));
+  write(rows / 4, rows, true);
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(60), [&] {
+    data.disk->compact_what_fits();
+    return is_rewritten();
+  }));
+}
+
 CAF_TEST(a list of names reads no value) {
   aged data;
   for (std::uint64_t i = 0; i < 50; ++i) data.write(item(i), 0, std::string(100'000, 'x'));

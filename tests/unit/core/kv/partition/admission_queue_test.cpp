@@ -78,6 +78,25 @@ struct fixture : admission_queue::host {
 
 }  // namespace
 
+CAF_TEST(slow rounds of background work neither overlap nor fill the time) {
+  sweep_rounds rounds;
+  instant now{5s};
+  for (int quick = 0; quick < 3; ++quick, now += 200ms) {
+    CAF_REQUIRE(rounds.begin(now));
+    CAF_CHECK(rounds.note_step(now, now + 1ms) == duration{});
+    rounds.end();
+  }
+  CAF_REQUIRE(rounds.begin(now));
+  CAF_CHECK(rounds.note_step(now, now + 300ms) == 100ms);
+  now += 400ms;
+  CAF_CHECK(!rounds.begin(now));
+  rounds.note_step(now, now + 300ms);
+  rounds.end();
+  // A tick that has waited in the mailbox meanwhile is dropped.
+  CAF_CHECK(!rounds.begin(now + 300ms));
+  CAF_CHECK(rounds.begin(now + 400ms));
+}
+
 CAF_TEST(expensive work gets three quarters of the time in bursts) {
   time_budget budget;
   const instant start{5s};
