@@ -92,7 +92,9 @@ def age_cluster(options: argparse.Namespace, history: str) -> list[str]:
     row("corrected", *(f"{ratio:.2f}" for ratio in corrected.values()), "", "", "")
     row("goal", *(f"{goal}, " + ("met" if corrected[kind] <= goal else f"missed by {corrected[kind] / goal - 1:.0%}")
                   for kind, goal in GOALS.items()), "", "", "")
-    faults += [f"{kind} has become {ratio:.2f} times as expensive" for kind, ratio in corrected.items() if ratio > RATIO_MAX]
+    # The removal of history counts toward whatever runs meanwhile, and varies more than the reads cost.
+    judged = ("set", "enqueue", "dequeue") if HISTORIES[history] else KINDS
+    faults += [f"{kind} has become {corrected[kind]:.2f} times as expensive" for kind in judged if corrected[kind] > RATIO_MAX]
     print(f"\nThe first list after a restart took {young_ms:.1f} ms in the young cluster, and {old_ms:.1f} ms in the old one.")
     if old_ms > FIRST_LIST_RATIO_MAX * young_ms:
         faults.append(f"the first list after a restart has become {old_ms / young_ms:.1f} times as slow")

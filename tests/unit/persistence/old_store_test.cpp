@@ -189,7 +189,7 @@ CAF_TEST(scattered erased rows have the index rewritten only when the erasing ha
   const auto write = [&](std::uint64_t from, std::uint64_t to, bool erases_half) {
     const auto batch = data.disk->make_batch();
     for (auto i = from; i < to; ++i)
-      erases_half && i % 2 == 0 ? batch->erase(family::index, item(i)) : batch->put(family::index, item(i), "row");
+      erases_half&& i % 2 == 0 ? batch->erase(family::index, item(i)) : batch->put(family::index, item(i), "row");
     CAF_REQUIRE(!data.disk->write(*batch, sync::no));
   };
   write(0, rows, false);
