@@ -38,7 +38,9 @@ class sweep_rounds {
   }
   // Returns how long the next step has to wait.
   duration note_step(instant began, instant ended) {
-    time_.spend(began, ended);
+    // A longer step has waited for the disk, or the process was suspended. Sessions must not expire much later because of that.
+    constexpr std::chrono::milliseconds step_max{600};
+    time_.spend(std::max(began, ended - step_max), ended);
     return time_.pause_at(ended);
   }
   void end() { is_under_way_ = false; }

@@ -95,6 +95,7 @@ CAF_TEST(slow rounds of background work neither overlap nor fill the time) {
   // A tick that has waited in the mailbox meanwhile is dropped.
   CAF_CHECK(!rounds.begin(now + 300ms));
   CAF_CHECK(rounds.begin(now + 400ms));
+  CAF_CHECK(rounds.note_step(now + 1s, now + 1h) == 200ms);
 }
 
 CAF_TEST(expensive work gets three quarters of the time in bursts) {
