@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import shlex
 import statistics
 import sys
 from contextlib import ExitStack
@@ -136,7 +137,7 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
 
 
 def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figure]) -> Report:
-    """Two builds, or one with and without TLS."""
+    """Two builds, or one with and without TLS or other options."""
     found = {}  # for each figure and round: the ratios of the rates and of p99, and the rate
     rows = []
     sets = [figure for figure in chosen if figure.is_set and options.has_one_partition]
@@ -145,7 +146,8 @@ def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figu
         if not some:
             continue
         with ExitStack() as stack:
-            new = (KahunaSecured if options.secured else Kahuna)(options.build, arguments=arguments, network=network)
+            kind = KahunaSecured if options.secured else Kahuna
+            new = kind(options.build, arguments=(*arguments, *options.node_options), network=network)
             before = KahunaBefore(options.against, arguments=arguments, network=network)
             before.peers = options.build
             for cluster in (new, before):
@@ -239,17 +241,20 @@ def parse_options() -> argparse.Namespace:
     add("--hit-rate", action="store_true", help="instead: hit rates of a cache in Kahuna and in the server that VALKEY names")
     add("--against", metavar="DIR", help="instead: compares with the build in this folder, e.g. the last release")
     add("--secured", action="store_true", help="instead: compares the build with TLS to the same build without, or to that of --against")
+    add("--node-options", type=shlex.split, default=[], metavar="OPTIONS",
+        help="instead: compares nodes with these options, such as '--logs own', to nodes without, or to those of --against")
     add("--interleave", action="store_true",
-        help="with --against or --secured: turns of 35 ms, which give more precise ratios, but no latencies")
+        help="with --against, --secured or --node-options: turns of 35 ms, which give more precise ratios, but no latencies")
     add("--json", metavar="FILE", help="file for all single results")
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
-    options.against = options.against or (options.build if options.secured else None)
+    options.against = options.against or (options.build if options.secured or options.node_options else None)
     options.has_one_partition = options.all or bool(options.only)
     if options.against and not os.path.exists(f"{options.against}/bin/kahuna-node"):
         parser.error(f"--against: {options.against} has no bin/kahuna-node; give the folder of a build, such as build/release")
     if options.interleave and (not options.against or options.delay or options.footprint or options.backup):
-        parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
+        parser.error("--interleave compares the rates of two clusters on loopback; "
+                     "give it with --against, --secured or --node-options, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
     if options.only in BESIDE_VALKEY and (options.delay or not other_stores.Valkey.version()):
