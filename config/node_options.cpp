@@ -111,15 +111,15 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 12> foreign_
     {"listen-client-urls", "listen"}, {"listen-peer-urls", "listen"}, {"initial-cluster-state", "join"},
     {"retry-join", "join"},      {"conf", "config"},      {"config-file", "config"}}};
 
-// What was perhaps meant by an option that there is not.
-std::string guess_for(const std::string& name) {
+// What was perhaps meant by an option that there is not. `dashes` precede the name that is suggested.
+std::string guess_for(const std::string& name, const std::string& dashes) {
   auto plain = name;
   std::replace(plain.begin(), plain.end(), '_', '-');
   const auto known = std::find_if(foreign_names.begin(), foreign_names.end(), [&](const auto& one) { return one.first == plain; });
-  if (known != foreign_names.end()) return "; did you mean " + std::string(known->second) + "?";
+  if (known != foreign_names.end()) return "; did you mean " + dashes + std::string(known->second) + "?";
   std::vector<std::string_view> names(option_names().begin(), option_names().end());
   const auto near = nearest_word(plain, names);
-  return near.empty() ? "" : "; did you mean " + std::string(near) + "?";
+  return near.empty() ? "; see --help" : "; did you mean " + dashes + std::string(near) + "?";
 }
 
 std::string trim(const std::string& s) {
@@ -144,13 +144,14 @@ std::string stray_argument(int argc, const char* const* argv) {
 }
 
 result<settings> read_command_line(int argc, const char* const* argv) {
+  if (argc == 2 && std::string_view(argv[1]) == "-h") return settings{{"help", {"", "-h"}}};
   // Not left to Boost, whose error puts the argument into itself for ever where it holds `%original_token%`. A value
   // that begins with two dashes has to follow an equals sign.
   for (int i = 1; i < argc; ++i) {
     const std::string_view argument = argv[i];
     if (!argument.starts_with("--") || argument == "--") continue;
     const std::string name(argument.substr(2, argument.find('=') - 2));
-    if (!option_names().contains(name)) return wrong("unrecognised option '--" + name + "'" + guess_for(name) + "; see --help");
+    if (!option_names().contains(name)) return wrong("unrecognised option '--" + name + "'" + guess_for(name, "--"));
   }
   const auto described = describe_options();
   po::variables_map values;
@@ -213,7 +214,7 @@ result<settings> read_file(const std::string& path) {
   for (const auto& [name, value, written, line] : *lines) {
     const auto origin = "line " + std::to_string(line) + " of " + path;
     if (!option_names().contains(name) || name == "config" || is_for_command_line(name))
-      return wrong(origin + ": there is no option '" + name + "'" + guess_for(name) + "; see --help");
+      return wrong(origin + ": there is no option '" + name + "'" + guess_for(name, ""));
     if (given.contains(name)) return wrong(origin + ": '" + name + "' is set twice; keep one");
     given[name] = {value, origin, written};
   }
@@ -279,7 +280,7 @@ class reader {
   // A number of milliseconds, or a time with units.
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, {"a time", " ms", "300ms, 5s or 7d"}, [&](const std::string& value) -> std::optional<std::uint64_t> {
+    with_unit(name, into, least, most, {"a time", " ms", {"300ms", "5s", "7d"}}, [&](const std::string& value) -> std::optional<std::uint64_t> {
       // Released nodes took M for minutes, and must still start.
       const auto ms = parse_duration_ms(to_lower(value));
       if (ms && !parse_duration_ms(value)) doubt(name, "is taken as minutes" + advice_on_time(value));
@@ -290,13 +291,13 @@ class reader {
   // A number of bytes, or a size with a unit.
   template <class Number>
   void size(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, {"a size", " bytes", "512KiB, 2MiB or 1GiB"}, [](const std::string& value) { return parse_bytes(value); });
+    with_unit(name, into, least, most, {"a size", " bytes", {"512KiB", "2MiB", "1GiB"}}, [](const std::string& value) { return parse_bytes(value); });
   }
 
   struct quantity {
     std::string name;
     std::string unit;  // of a plain number
-    std::string examples;
+    std::vector<std::string> examples;
   };
 
   // `into`: a number, or an optional one.
@@ -309,7 +310,11 @@ class reader {
         const auto range = most < std::uint64_t{1} << 48 ? " from " + std::to_string(least) + " to " + std::to_string(most) + what.unit
                            : least != 0                  ? " of at least " + std::to_string(least) + what.unit
                                                          : "";
-        return "is not " + what.name + range + (what.examples.empty() ? "" : "; give a whole number with a unit, such as " + what.examples);
+        auto fitting = what.examples;
+        std::erase_if(fitting, [&](const std::string& example) { return *parse(example) < least || *parse(example) > most; });
+        std::string advice = what.examples.empty() ? "" : parsed ? "; give one in that range" : "; give a whole number with a unit";
+        for (std::size_t i = 0; i < fitting.size(); ++i) advice += (i == 0 ? ", such as " : i + 1 == fitting.size() ? " or " : ", ") + fitting[i];
+        return "is not " + what.name + range + advice;
       }
       if constexpr (requires { into.value(); })
         into = static_cast<typename Number::value_type>(*parsed);
@@ -321,7 +326,7 @@ class reader {
 
   template <class Number>
   void number(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, {"a whole number", "", ""}, [](const std::string& value) { return parse_whole<std::uint64_t>(value); });
+    with_unit(name, into, least, most, {"a whole number", "", {}}, [](const std::string& value) { return parse_whole<std::uint64_t>(value); });
   }
 
   template <class T>
@@ -387,9 +392,13 @@ std::optional<std::string> store_name(const std::string& value, std::string& int
   return std::nullopt;
 }
 
-std::optional<std::string> take_endpoint(const std::string& value, endpoint& into) {
+// `usual_port` is the one that an example in the error shows.
+std::optional<std::string> take_endpoint(const std::string& value, endpoint& into, const std::string& usual_port = "4870") {
   auto parsed = parse_endpoint(value);
-  if (!parsed) return routing::why_no_endpoint(value);
+  if (!parsed) {
+    const auto why = routing::why_no_endpoint(value);
+    return why.ends_with(":4870") ? why.substr(0, why.rfind(':') + 1) + usual_port : why;
+  }
   into = std::move(*parsed);
   return std::nullopt;
 }
@@ -488,7 +497,7 @@ result<node_options> parse(const settings& given) {
   read.text("listen", [&](const std::string& value) { return take_endpoint(value, options.listen); });
   read.text("advertise", [&](const std::string& value) { return take_endpoint(value, options.advertise.emplace()); });
   read.text("http", [&](const std::string& value) -> std::optional<std::string> {
-    if (value != "off") return take_endpoint(value, options.http.emplace());
+    if (value != "off") return take_endpoint(value, options.http.emplace(), "4871");
     options.http.reset();
     return std::nullopt;
   });
@@ -497,7 +506,7 @@ result<node_options> parse(const settings& given) {
     options.http_advertise = value;
     return std::nullopt;
   });
-  read.text("redis", [&](const std::string& value) { return value != "off" ? take_endpoint(value, options.redis.emplace()) : std::nullopt; });
+  read.text("redis", [&](const std::string& value) { return value != "off" ? take_endpoint(value, options.redis.emplace(), "6379") : std::nullopt; });
   options.redis_lua = options.redis.has_value();
   read.choice<bool>("redis-lua", options.redis_lua, {{"on", true}, {"off", false}});
   read.text("etcd-version", [&](const std::string& value) -> std::optional<std::string> {
@@ -542,7 +551,8 @@ result<node_options> parse(const settings& given) {
   read.text("memory", [&](const std::string& value) -> std::optional<std::string> {
     options.memory_bytes = parse_bytes(value).value_or(0);
     if (options.memory_bytes >= memory_bytes_min && options.memory_bytes <= many) return std::nullopt;
-    return "is not a size of at least 256MiB; give a whole number with a unit, such as 1536MiB or 2GiB";
+    return std::string(parse_bytes(value) ? "is not a size of at least 256MiB; give one" : "is not a size; give a whole number with a unit,") +
+           " such as 1536MiB or 2GiB";
   });
   read.size("disk-reserve", options.disk_reserve_bytes, routing::reserve_min, many);
   read.time("file-check-interval", options.file_check_interval_ms, 0, std::uint64_t{365} * 86'400'000);

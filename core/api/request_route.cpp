@@ -38,7 +38,8 @@ timestamp moment_read(const operation& op) {
 
 error no_way_to(partition_id partition, node_id leader) {
   const auto name = "partition " + std::to_string(partition.value);
-  return {errc::not_leader, leader == no_node ? name + " has no leader now" : "this node does not lead " + name};
+  if (leader != no_node) return {errc::not_leader, "this node does not lead " + name};
+  return {errc::not_leader, name + " has no leader now; check that a majority of the nodes is running"};
 }
 
 }  // namespace kahuna::kv

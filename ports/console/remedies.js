@@ -46,7 +46,8 @@ export const remedies = new Map([
 ]);
 
 /** Nodes that are down take this remedy instead of their usual one if partitions have lost their leaders. */
-export const outage = ['Start the nodes that are down. If they are lost for good, rescue the data of the others.',
+export const outage = ['Partitions without a leader serve no reads or writes. Start the nodes that are down. ' +
+  'If they are lost for good, rescue the data of the others.',
   'operate/troubleshooting.md#requests-fail-with-unavailable'];
 
 /** For each kind that can be the effect of another, its possible causes. The first cause that is present explains it. */

@@ -213,7 +213,10 @@ token lexer::unexpected() const {
     return bad(at_, at_ == 0 ? "a comment begins with #, not with ;"
                              : "a ; cannot separate commands; write one command per line, and put text with a ; in quotes");
   }
-  if (c == '*') return bad(at_, "unexpected character *; leave it out of a prefix, and put a key or value with it in quotes");
+  if (c == '*')
+    return bad(at_,
+               "unexpected character *; write a prefix without it (keys app/, get by prefix app/, delete by prefix app/), "
+               "or put a key or value with it in quotes");
   if (c == '\r') return bad(at_, "a carriage return inside the line; save the file with line feeds at the ends of its lines");
   for (const auto& known : look_alikes)
     if (rest.starts_with(known.bytes)) return bad(at_, std::string(known.message));

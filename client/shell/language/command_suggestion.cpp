@@ -30,7 +30,7 @@ constexpr std::string_view access_hint =
 constexpr std::string_view login_hint = "; to log in: kahuna-cli --user NAME; whoami shows the present user";
 constexpr std::string_view flush_hint = "; to delete many keys: delete by prefix PREFIX, or delete all keys";
 
-constexpr std::array<foreign_word, 79> foreign_words{{
+constexpr std::array<foreign_word, 80> foreign_words{{
     {"put", set_hint},
     {"store", set_hint},
     {"write", set_hint},
@@ -107,6 +107,7 @@ constexpr std::array<foreign_word, 79> foreign_words{{
     {"roles", "; did you mean role list?"},
     {"certs", "; in your system's shell: kahuna-cli certs user NAME"},
     {"shell", "; at a terminal, kahuna-cli without a command opens the shell"},
+    {"kahuna-cli", "; leave out that word here"},
     {"version", "; did you mean --version?"},
     {"export", "; in your system's shell: kahuna-cli export > FILE"},
     {"import", "; in your system's shell: kahuna-cli import FILE"},

@@ -202,7 +202,11 @@ class line_parser {
       if (is_option_at(option)) found.push_back(&option);
     if (found.empty()) {
       const bool is_value_torn = is_bare_value_ && given_.empty();
-      in_.fail_expecting(expected_here(), is_value_torn ? "; put a value of several words in quotes" : "");
+      const bool means_expiry = std::ranges::any_of(row_->options, [](const auto& option) { return option.words == "ex"; }) &&
+                                (in_.is_keyword("ttl") || in_.is_keyword("expire") || in_.is_keyword("expires") || in_.is_keyword("expiry"));
+      in_.fail_expecting(expected_here(), means_expiry    ? "; write an expiry as ex 10s"
+                                          : is_value_torn ? "; put a value of several words in quotes"
+                                                          : "");
       return nullptr;
     }
     in_.advance();

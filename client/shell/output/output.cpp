@@ -242,6 +242,8 @@ struct console_writer {
     const auto count = counts.all();
     const std::string owners = plan.range.space == kv::durability::etcd ? "with leases" : "of sessions";
     auto details = count == 0 ? "" : "; " + (u.is_written ? counts.done() : counts.planned());
+    if (plan.compared == 0 && count == 0 && plan.left_out == 0 && plan.of_sessions == 0)
+      details = "; no such key exists now or existed at that moment; history KEY shows when a key was set";
     if (plan.left_out != 0) details += "; left out by nx or except: " + std::to_string(plan.left_out);
     if (plan.of_sessions != 0) details += "; keys " + owners + " stay as they are: " + std::to_string(plan.of_sessions);
     if (u.is_written)

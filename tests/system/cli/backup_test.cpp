@@ -116,6 +116,8 @@ CAF_TEST(undo restores keys that were deleted or changed by mistake) {
   CAF_CHECK(has(written, "3 keys written; 1 restored, 1 changed, 1 deleted; to undo this: undo by prefix services/ as of "));
   CAF_CHECK_EQUAL(here.keys("services/"), before);
   CAF_CHECK(has(here.cli({"undo", "by", "prefix", "services/", "as", "of", good, "yes"}), "0 of 3 keys differ"));
+  CAF_CHECK(has(here.cli({"undo", "by", "prefix", "misspelt/", "as", "of", good}),
+                "0 of 0 keys differ; no such key exists now or existed at that moment"));
   // As the answer says.
   std::smatch moment;
   CAF_REQUIRE(std::regex_search(written, moment, std::regex("as of ([0-9]+)")));

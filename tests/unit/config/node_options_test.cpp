@@ -1,6 +1,7 @@
 #define CAF_SUITE node_options
 #include "caf/test/unit_test.hpp"
 
+#include <array>
 #include <fstream>
 #include <filesystem>
 
@@ -247,9 +248,9 @@ CAF_TEST(a file that sets nothing is told of) {
 }
 
 CAF_TEST(a slip is met with a guess) {
-  check_refused({"--data_dir", "/d"}, {"data_dir", "did you mean data-dir?"});
-  check_refused({"--nodeid", "n2"}, {"did you mean node-id?"});
-  check_refused({"--listen-client-urls", "x"}, {"did you mean listen?"});
+  check_refused({"--data_dir", "/d"}, {"data_dir", "did you mean --data-dir?"});
+  check_refused({"--nodeid", "n2"}, {"did you mean --node-id?"});
+  check_refused({"--listen-client-urls", "x"}, {"did you mean --listen?"});
   check_refused({"--node-id", "n2", "some.conf"}, {"'some.conf'", "--config"});
   check_refused({"-data-dir", "x"}, {"'-data-dir'", "two dashes"});
 }
@@ -362,4 +363,21 @@ CAF_TEST(the options that all nodes share are written as they can be given) {
 CAF_TEST(a wrong time is answered with examples and without the limit of its type) {
   check_refused({"--history-max-age", "soon"}, {"is not a time; give a whole number with a unit, such as 300ms, 5s or 7d"});
   check_refused({"--election-timeout", "2m"}, {"is not a time from 10 to 60000 ms; give"});
+}
+
+CAF_TEST(an error shows only examples that the option would take) {
+  check_refused({"--election-timeout", "5"}, {"; give one in that range, such as 300ms or 5s"});
+  check_refused({"--max-value-size", "32MiB"}, {"; give one in that range, such as 512KiB or 2MiB"});
+  check_refused({"--max-value-size", "much"}, {"; give a whole number with a unit, such as 512KiB or 2MiB"});
+  check_refused({"--memory", "1.5GiB"}, {"is not a size; give a whole number with a unit"});
+  check_refused({"--memory", "100MiB"}, {"is not a size of at least 256MiB"});
+  check_refused({"--redis", "on"}, {"e.g. 127.0.0.1:6379"});
+  check_refused({"--http", "on"}, {"e.g. 127.0.0.1:4871"});
+}
+
+CAF_TEST(the short option for help is understood) {
+  const std::array<const char*, 2> words{"kahuna-node", "-h"};
+  const std::array<const char*, 1> no_variables{nullptr};
+  const auto loaded = load_node_options(2, words.data(), no_variables.data());
+  CAF_CHECK(loaded && std::holds_alternative<information>(*loaded));
 }

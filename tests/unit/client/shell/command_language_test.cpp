@@ -160,7 +160,11 @@ CAF_TEST(what other programs make of text is named) {
       {"# all\rset a 1\rget a", 6, "a carriage return inside a comment; save the file with line feeds at the ends of its lines"},
       {"; a comment", 1, "a comment begins with #, not with ;"},
       {"get a; get b", 6, "a ; cannot separate commands; write one command per line, and put text with a ; in quotes"},
-      {"keys user:*", 11, "unexpected character *; leave it out of a prefix, and put a key or value with it in quotes"},
+      {"keys user:*", 11, "unexpected character *; write a prefix without it (keys app/, get by prefix app/, delete by prefix app/), "
+                          "or put a key or value with it in quotes"},
+      {"set a b ttl 10", 9, "expected nx, xx, cmp, cmprev, ex, session or end of line, found ttl; write an expiry as ex 10s"},
+      {"set a b nx EXPIRES 1h", 12, "expected nx, xx, cmp, cmprev, ex, session or end of line, found EXPIRES; write an expiry as ex 10s"},
+      {"kahuna-cli status", 1, "unknown command kahuna-cli; leave out that word here"},
   });
 }
 

@@ -72,9 +72,9 @@ CAF_TEST(a node that is said to lead and has no replica asks others) {
 CAF_TEST(without a known leader another node is asked) {
   lead(no_node);
   CAF_CHECK(next() == n2);
-  CAF_CHECK_EQUAL(refusal(may_go::to_leader), "partition 0 has no leader now");
+  CAF_CHECK_EQUAL(refusal(may_go::to_leader), "partition 0 has no leader now; check that a majority of the nodes is running");
   connected.clear();
-  CAF_CHECK_EQUAL(refusal(), "partition 0 has no leader now");
+  CAF_CHECK_EQUAL(refusal(), "partition 0 has no leader now; check that a majority of the nodes is running");
 }
 
 CAF_TEST(a partition that the cluster does not have is refused) {
