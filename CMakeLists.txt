@@ -1,9 +1,18 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(kahuna VERSION 0.4.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+# No source is a module, and scanning for modules would read each of them twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# Clang builds with GCC's standard library, so the library's version covers both compilers.
+include(CheckSourceCompiles)
+check_source_compiles(CXX "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" KAHUNA_HAS_GCC_16)
+if(NOT KAHUNA_HAS_GCC_16)
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} does not have the standard library of GCC 16. "
+    "Put GCC 16 or later first in the PATH, and delete ${CMAKE_BINARY_DIR}.")
+endif()
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   option(BUILD_TESTING "Build the tests and examples" ON)

@@ -22,10 +22,12 @@ target_include_directories(kahuna_options INTERFACE $<BUILD_INTERFACE:${PROJECT_
 # warnings into errors.
 if(PROJECT_IS_TOP_LEVEL)
   set(options_scope PUBLIC)
-  target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wall;-Wextra;-Wconversion;-Wno-sign-conversion>)
+  # Debian's Abseil includes <ciso646>, which has a #warning.
+  target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wall;-Wextra;-Wconversion;-Wno-sign-conversion;-Wno-cpp>)
 else()
   set(options_scope PRIVATE)
 endif()
+# The sources are C++23. The installed headers stay C++20, because programs of that standard include them.
 target_compile_features(kahuna_options INTERFACE cxx_std_20)
 # See core/base/test_hooks/fault_point.hpp and planted_bug.hpp. Only sources use these, so that programs of other configurations can use the
 # library.

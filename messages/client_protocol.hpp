@@ -264,6 +264,7 @@ struct transfer_leader {
 // Tells a node to merge all files of its stores, which frees the disk space of erased data. The outcome shows in the node's
 // condition. A node that is merging already ignores it.
 struct merge_files {
+  friend bool operator==(const merge_files&, const merge_files&) = default;
   template <class Archive>
   void serialize(Archive&, unsigned) {}
 };

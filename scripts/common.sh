@@ -8,13 +8,16 @@ script=$(realpath "$0")
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# What Debian 12 and 13 need to build and test Kahuna. Ubuntu 24.04 has the same packages.
+# What Debian 12 and 13 need to build and test Kahuna, besides GCC, CMake and Node.js. Ubuntu 24.04 has the same packages.
 packages=(
-  g++ bison cmake ninja-build mold ccache iproute2
+  libc6-dev bison ninja-build mold ccache iproute2
   libcaf-dev libssl-dev openssl librocksdb-dev libisal-dev libboost-serialization-dev libboost-program-options-dev libxxhash-dev libzstd-dev
   nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev
   liblua5.4-dev node-mithril node-diff libjs-chart.js
 )
+
+# The version of clang and its tools, which cmake/clang.cmake names too. Debian 12 and 13 both have it.
+clang=22
 
 # What scripts/manual needs.
 # shellcheck disable=SC2034  # The other scripts use it.
@@ -41,15 +44,13 @@ die() {
 
 tell_requirements() {
   cat >&2 <<'TEXT'
-Kahuna builds on Debian 12 and Debian 13. The versions of Ubuntu 24.04 are accepted, but untested.
+Kahuna needs GCC 16, CMake 4.4 and, for its tests, Node.js 26, or later versions. They must be first in the PATH.
+The scripts install everything else on Debian 12 and Debian 13. The versions of Ubuntu 24.04 are accepted, but untested.
 On another system, install these yourself, and run this command again:
-  - gcc 12 or later, CMake 3.25 or later, and Ninja
+  - Ninja, and bison 3.8 or later
   - CAF (the C++ Actor Framework) 0.17.6, RocksDB 7.8 to 9.10 (but not 8.1 to 8.6), Boost 1.74 or later, and OpenSSL 3
   - Abseil, ISA-L, jemalloc, Lua 5.4 compiled as C++, nghttp2, nlohmann's JSON, prometheus-cpp, readline, spdlog, xxHash and zstd
   - the JavaScript libraries mithril 1, diff 5 and Chart.js 3; cmake/console.cmake says where they are looked for
-Or run these commands in a container of Debian 13:
-  podman run --rm -it -v "$PWD":/kahuna -w /kahuna debian:13 scripts/run
-The Containerfile makes an image of a node.
 TEXT
 }
 
@@ -76,11 +77,18 @@ apt_as_root() {
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=120 "$@" >&2
 }
 
-# Installs Python, node and npm, unless the machine has them from elsewhere.
+# require_version NAME OLDEST COMMAND…: ends the script unless the command prints that version or a later one.
+require_version() {
+  local found
+  found=$("${@:3}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1) || true
+  printf '%s\n' "$2" "$found" | sort -VC ||
+    die 2 "Kahuna needs $1 $2 or later, but the PATH has ${found:-none}. Install it, and put its '$3' first in the PATH."
+}
+
+# Installs Python unless the machine has it from elsewhere. Debian's Node.js is too old to be installed here.
 install_script_languages() {
   command -v python3 >/dev/null || install_packages python3
-  command -v node >/dev/null || install_packages nodejs
-  command -v npm >/dev/null || install_packages npm
+  require_version Node.js 26 node --version
 }
 
 # unpack PACKAGE PROGRAM: these packages would start a server, so they are only unpacked, into build/PACKAGE.
@@ -99,7 +107,7 @@ install_web_sites() {
   mapfile -t needed < <(apt-cache depends haproxy | sed -n 's/.* |\?Depends: \(lib\)/\1/p')
   install_packages python3-django-redis python3-channels-redis "${needed[@]}"
   npm install --silent --no-audit --no-fund --ignore-scripts --prefer-offline --prefix build/redis-clients \
-    redis@6 express@5 express-session@1 connect-redis@9 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ||
+    redis@6 express@5 express-session@1 connect-redis@11 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ||
     die 1 "npm could not install Express and Socket.IO"
 }
 
@@ -107,11 +115,11 @@ install_web_sites() {
 configure() {
   local preset=$1 output
   shift
-  if [[ $preset == dev ]]; then
-    install_packages clang
-    # When the compiler changes, CMake forgets the other settings of the preset. Older trees built this one with gcc.
-    grep -qs '^KAHUNA_OPTIMIZE_CORES:' build/dev/CMakeCache.txt || rm -rf build/dev/CMakeCache.txt build/dev/CMakeFiles
-  fi
+  require_version GCC 16 g++ -dumpfullversion
+  require_version CMake 4.4 cmake --version
+  [[ $preset == release ]] || install_packages "clang-$clang"
+  # CMake keeps the compiler that a folder was first configured with, which may be an older one.
+  grep -qs '^KAHUNA_HAS_GCC_16:INTERNAL=1' "build/$preset/CMakeCache.txt" || rm -rf "build/$preset"/{CMakeCache.txt,CMakeFiles}
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
   if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
   output=$(cmake --preset "$preset" "$@" 2>&1) || { printf '%s\n' "$output" >&2; tell_requirements; die 1 "configuring failed"; }
@@ -133,6 +141,6 @@ build_peers() {
   local tool
   for tool in "${@:2}"; do
     [[ $1/$tool -nt tests/measurements/peers/$tool.cc && $1/$tool -nt tests/measurements/peers/loadlib.h ]] ||
-      g++ -O2 -std=c++17 -o "$1/$tool" "tests/measurements/peers/$tool.cc" -lrocksdb -lpthread
+      g++ -O2 -std=c++23 -o "$1/$tool" "tests/measurements/peers/$tool.cc" -lrocksdb -lpthread
   done
 }

@@ -8,21 +8,19 @@ export default [
   { ignores: ['build/'] },
   js.configs.recommended,
   {
-    // The oldest supported node is 18.
-    languageOptions: { ecmaVersion: 2023 },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
   },
   {
     files: ['**/*.mjs'],
-    languageOptions: { globals: { ...globals.nodeBuiltin, crypto: 'off', navigator: 'off' } },
+    languageOptions: { globals: globals.nodeBuiltin },
   },
   {
     files: ['**/*.cjs'],
-    languageOptions: { globals: { ...globals.node, crypto: 'off', navigator: 'off' } },
+    languageOptions: { globals: globals.node },
   },
   {
     files: ['client/javascript/*.js'],
-    languageOptions: { globals: { ...globals['shared-node-browser'], crypto: 'off', navigator: 'off' } },
+    languageOptions: { globals: globals['shared-node-browser'] },
   },
   {
     files: ['client/javascript/platform.js', 'client/javascript/node_transport.js'],

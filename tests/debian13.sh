@@ -16,15 +16,17 @@ case ${1:-} in
     mount --rbind /dev "$root/dev"
     mount --bind . "$root/kahuna"
     mount --bind "$root/build" "$root/kahuna/build"
+    source tests/lend_toolchain.sh
+    lend_toolchain "$root"
     # This shell stays the first process, so that it reaps orphans.
-    chroot "$root" /usr/bin/env -i PATH=/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 /kahuna/scripts/test "$@"
+    chroot "$root" /usr/bin/env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 /kahuna/scripts/test "$@"
     exit
     ;;
 esac
 
 ((EUID == 0)) || die "$status_skipped" "this makes a root directory of its own; run it as root"
 install_packages mmdebstrap iproute2
-wanted=$(IFS=,; echo "${packages[*]},${manual_packages[*]},clang,nodejs,npm,procps")
+wanted=$(IFS=,; echo "${packages[*]},${manual_packages[*]},clang-$clang,procps")
 if [[ ! -e $root.packages || $(<"$root.packages") != "$wanted" ]]; then
   say "making a Debian 13 in $root"
   # An interrupted run leaves /dev and /proc mounted there.

@@ -91,12 +91,14 @@ struct take_rights {
 
 // Returns the record, as visible_to() shows it.
 struct show_access {
+  friend bool operator==(const show_access&, const show_access&) = default;
   template <class Archive>
   void serialize(Archive&, unsigned) {}
 };
 
 // Returns the record with verifiers, for a backup.
 struct save_access {
+  friend bool operator==(const save_access&, const save_access&) = default;
   template <class Archive>
   void serialize(Archive&, unsigned) {}
 };

@@ -32,9 +32,10 @@ FAULTS = {
 }
 # This folder is in no unit of the build.
 UNBUILT = Path("tests/external")
-BUILD = f"""cmake_minimum_required(VERSION 3.25)
+BUILD = f"""cmake_minimum_required(VERSION 4.4)
 project(planted CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 file(GLOB_RECURSE sources faulty.cpp)
 list(FILTER sources EXCLUDE REGEX "{UNBUILT}/faulty")
 add_library(planted ${{sources}})
@@ -103,7 +104,8 @@ def main():
     assert UNBUILT in folders and len(folders) > 50, folders
     with tempfile.TemporaryDirectory() as name:
         tree = Path(name).resolve()
-        shutil.copytree(SOURCE / "scripts", tree / "scripts")
+        for folder in ("cmake", "scripts"):
+            shutil.copytree(SOURCE / folder, tree / folder)
         for setting in (".clang-format", ".clang-tidy", "CMakePresets.json"):
             shutil.copy(SOURCE / setting, tree)
         (tree / "CMakeLists.txt").write_text(BUILD)

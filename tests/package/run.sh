@@ -53,7 +53,7 @@ prepare() {
   for package in "$work"/packages/*.deb; do
     mapfile -t -O "${#names[@]}" names < <(dpkg-deb -f "$package" Depends | tr ',' '\n' | sed 's/^ *//; s/[ |(:].*//' | grep -v '^$')
   done
-  names+=(g++ cmake ninja-build git ca-certificates pkg-config libxxhash-dev systemd systemd-sysv dbus prometheus)
+  names+=(libc6-dev binutils ninja-build git ca-certificates pkg-config libxxhash-dev systemd systemd-sysv dbus prometheus)
   local wanted
   mapfile -t names < <(printf '%s\n' "${names[@]}" | sort -u)
   wanted=$(IFS=,; echo "${names[*]}")
@@ -84,7 +84,7 @@ build_container() {
 
 # --- Inside: a mount and a network namespace that end with this script.
 
-in_root() { chroot "$root" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@"; }
+in_root() { chroot "$root" /usr/bin/env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@"; }
 # `within SECONDS COMMAND…`: repeats a command until it succeeds, for at most this time.
 within() {
   local deadline=$((SECONDS + $1))
@@ -227,6 +227,9 @@ run_checks() {
   check "apt installs it again" install_kahuna
   check "it starts again" start_node
   check "the data is still there" has_data
+  # Until here, the programs had only the libraries of Debian and of their packages.
+  source tests/lend_toolchain.sh
+  lend_toolchain "$root"
   check "a program fetches the library by a git URL" fetch_library
   check "that program runs" greets /external/fetched/external "built elsewhere"
   check "a program finds the installed library" find_library
@@ -235,6 +238,8 @@ run_checks() {
   check "pkg-config finds it" find_by_pkg_config
   check "Prometheus understands config/monitoring/" tests/package/check_monitoring.py "$root/usr/bin/promtool"
   stop_node || true
+  rm "$root/etc/ld.so.conf.d/00-toolchain.conf"
+  in_root ldconfig
   echo "passed=$passed failed=$failed" >"$work/counts"
 }
 

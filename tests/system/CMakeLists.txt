@@ -31,7 +31,6 @@ endif()
 foreach(name changed_clock failing_network failing_sync slow_reads)
   add_library(kahuna_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/support/preload/${name}.cpp)
   target_include_directories(kahuna_${name} PRIVATE ${CMAKE_SOURCE_DIR})
-  target_compile_features(kahuna_${name} PRIVATE cxx_std_20)
   target_compile_options(kahuna_${name} PRIVATE -Wall -Wextra)
   target_link_libraries(kahuna_${name} PRIVATE ${CMAKE_DL_LIBS})
 endforeach()
@@ -215,8 +214,8 @@ system_test(security_upgrade 120 UPGRADES)
 system_test(security_many 90)
 system_test(client_library 240 RUNS examples
   DEFINITIONS KAHUNA_CMAKE="${CMAKE_COMMAND}" KAHUNA_CXX="${CMAKE_CXX_COMPILER}"
-    # A sanitized library needs a sanitized program.
-    KAHUNA_EXTERNAL_FLAGS="${kahuna_sanitizer_flag}")
+    # A program needs the same standard library as the client library, and the same sanitizer.
+    KAHUNA_EXTERNAL_FLAGS="${CMAKE_CXX_FLAGS} ${kahuna_sanitizer_flag}")
 system_test(guarantees 300)
 
 # These long tests keep many threads busy, so they also run under ThreadSanitizer.

@@ -1,5 +1,5 @@
 // channelload - closed-loop load on one channel of Redis's protocol. It counts deliveries, and their time since PUBLISH.
-// build: g++ -O2 -std=c++17 -o channelload channelload.cc
+// build: g++ -O2 -std=c++23 -o channelload channelload.cc
 //
 // Each of the --clients publishes its next message once it has the reply, and all --subscribers have the last one. The clients
 // share --conns connections to the first of the --endpoints, and the subscribers take turns among all of them.

@@ -1,6 +1,6 @@
 // etcdload - closed-loop etcd v3 load generator. Speaks gRPC over HTTP/2 by hand (no grpc library), with one thread and one
 // epoll loop: ~4 us of CPU per op.
-// build: g++ -O2 -std=c++17 -o etcdload etcdload.cc
+// build: g++ -O2 -std=c++23 -o etcdload etcdload.cc
 // ops: put get sget mix cas cas2 xfer range leaseput leaseown mutex told load
 //   mix: --wfrac 0.5 ; cas/cas2: 1- or 2-key Txn on mod_revision, revisions cached from replies (1 RPC);
 //   xfer: transfer between two random accounts = read Txn (2 Range) + commit Txn (2 Compare, 2 Put), retried on conflict;

@@ -1,5 +1,5 @@
 // httpload - closed-loop load over HTTP/1.1 with persistent connections: for Kahuna's API, or etcd's JSON gateway.
-// build: g++ -O2 -std=c++17 -o httpload httpload.cc
+// build: g++ -O2 -std=c++23 -o httpload httpload.cc
 // --speak kahuna|etcd ; ops: put get load (sequential keys, with --total N)
 #include "loadlib.h"
 using namespace ll;

@@ -1,6 +1,6 @@
 // kahunaload - closed-loop load over Kahuna's own protocol (docs/internals/wire_format.md), without the client library.
 // Give the leader as the endpoint. Each connection is a client of its own, and a failed request is not repeated.
-// build: g++ -O2 -std=c++17 -o kahunaload kahunaload.cc
+// build: g++ -O2 -std=c++23 -o kahunaload kahunaload.cc
 // ops: put get ; load and sweep write and read sequential keys, with --total N, and return to each key that has failed
 // --prefix TEXT: each key begins with this text
 #include <random>

@@ -1,7 +1,7 @@
 // raftfloor - the cost of a minimal 3-node replicated log + RocksDB on this machine: NO elections, no safety, only the
 // steady-state data path (append+fdatasync on 3 nodes, 1-of-2 follower acks, apply to RocksDB without WAL, reply). A ceiling
 // for real stores, not a peer.
-// build: g++ -O2 -std=c++17 -o raftfloor raftfloor.cc -lrocksdb -lpthread
+// build: g++ -O2 -std=c++23 -o raftfloor raftfloor.cc -lrocksdb -lpthread
 //  raftfloor follower PORT DIR LOG ;  raftfloor leader PORT DIR LOG FP1 FP2      LOG = file | rocks
 //  LOG=file: preallocated log file + fdatasync;  LOG=rocks: log entries in a RocksDB WriteBatch sync=true
 //  client frames (see raftload.cc): [u32 len][u8 op][u64 id][key 12][value]

@@ -1,5 +1,5 @@
 // raftload - load for raftfloor (tiny binary protocol), same framework as etcdload.
-// build: g++ -O2 -std=c++17 -o raftload raftload.cc
+// build: g++ -O2 -std=c++23 -o raftload raftload.cc
 // ops: put get(read-index) lget(lease) range mix(--wfrac) load(--total)
 #include "loadlib.h"
 using namespace ll;

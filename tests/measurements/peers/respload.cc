@@ -1,5 +1,5 @@
 // respload - closed-loop load over Redis's protocol. Clients that share a connection form a pipeline.
-// build: g++ -O2 -std=c++17 -o respload respload.cc
+// build: g++ -O2 -std=c++23 -o respload respload.cc
 // ops: put get load (sequential keys, with --total N) ; --wait 1: each SET is followed by WAIT 1 0
 //      mget (of 16 keys) multi (of two SETs) pipeline (of 16 SETs)
 //      counter (a pipeline of a shared INCR and a SET) scan (a first batch)

@@ -1,5 +1,5 @@
 // zkload - closed-loop load over ZooKeeper's protocol. Each client needs a connection of its own.
-// build: g++ -O2 -std=c++17 -o zkload zkload.cc
+// build: g++ -O2 -std=c++23 -o zkload zkload.cc
 // ops: put (setData), get (sync and getData, sent together), load (creates sequential keys, with --total N)
 #include "loadlib.h"
 using namespace ll;

@@ -499,7 +499,8 @@ CAF_TEST(a program built elsewhere finds the installed library) {
 
   // An example that was copied from its documentation compiles, and a watch that ends before it begins is warned of.
   const auto compile = [&](const std::string& file) {
-    return run({KAHUNA_CXX, "-std=c++20", "-Wall", "-Werror", "-fsyntax-only", "-isystem", prefix + "/include", file}, "", milliseconds(120'000));
+    return run({"/usr/bin/env", "g++", "-std=c++20", "-Wall", "-Werror", "-fsyntax-only", "-isystem", prefix + "/include", file}, "",
+               milliseconds(120'000));
   };
   const auto example = compile(prefix + "/share/doc/kahuna/examples/leader.cpp");
   CAF_CHECK_EQUAL(example.error, "");

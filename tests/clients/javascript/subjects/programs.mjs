@@ -2,8 +2,6 @@
 
 import { assert, eventually } from '../support.mjs';
 
-const withoutCrypto = process.versions.node.startsWith('18.') ? [] : ['--no-experimental-global-webcrypto'];
-
 export async function endsWithoutClose(f) {
   const text = `
     await db.lock(prefix + 'lock', () => db.transaction(t => t.add(prefix + 'a')));
@@ -13,8 +11,8 @@ export async function endsWithoutClose(f) {
     globalThis.neverRead = db.watch({ prefix });
     globalThis.halfRead = db.watch({ prefix, state: true });
     console.log((await halfRead.next()).value.text);`;
-  assert.equal(await f.program(text.replace('FETCH', false), { flags: withoutCrypto }), '1');
-  assert.equal(await f.program(text.replace('FETCH', true), { flags: withoutCrypto, options: 'fetch' }), '2');
+  assert.equal(await f.program(text.replace('FETCH', false)), '1');
+  assert.equal(await f.program(text.replace('FETCH', true), { options: 'fetch' }), '2');
 }
 
 export async function endsDespiteAFailedRelease(f) {
