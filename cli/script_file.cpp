@@ -30,7 +30,7 @@ result<std::string> script_text_at(const std::string& path) {
   const auto unreadable = [&](int number) {
     return error{errc::invalid_argument, "can't read " + escape_text(path) + ": " + std::generic_category().message(number)};
   };
-  if (path.find('\0') != std::string::npos) return unreadable(EINVAL);
+  if (path.contains('\0')) return unreadable(EINVAL);
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return unreadable(errno);
   polled_input source(descriptor, [] { return true; });

@@ -22,12 +22,12 @@ std::vector<std::string> groups_with(const std::string& controller, const std::s
     if (second == std::string::npos) continue;
     const auto controllers = ',' + line.substr(first + 1, second - first - 1) + ',';
     const bool is_version_2 = controllers == ",,";
-    if (!is_version_2 && controllers.find(',' + controller + ',') == std::string::npos) continue;
+    if (!is_version_2 && !controllers.contains(',' + controller + ',')) continue;
     const auto top = root + "/sys/fs/cgroup" + (is_version_2 ? "" : '/' + controller);
     // In a container the path may name groups that are not mounted, and the container's own is at the top.
     for (auto path = line.substr(second + 1);; path.erase(path.rfind('/'))) {
       folders.push_back(top + path);
-      if (path.find('/') == std::string::npos) break;
+      if (!path.contains('/')) break;
     }
   }
   return folders;

@@ -50,12 +50,12 @@ complaint take_value(std::string_view written, std::string& value) {
        {"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e", "\xc2\xab"})
     if (written.starts_with(quote)) return "the value begins with a typographic quote; write \"";
   for (std::size_t at = 0; at < written.size(); ++at)
-    if (written[at] == '#' && (at == 0 || blanks.find(written[at - 1]) != std::string_view::npos)) {
+    if (written[at] == '#' && (at == 0 || blanks.contains(written[at - 1]))) {
       written = trim(written.substr(0, at));
       break;
     }
   for (const std::string_view mark : {" ;", " //", " --"})
-    if (written.find(mark) != std::string_view::npos)
+    if (written.contains(mark))
       return "a comment begins with #, not with" + std::string(mark) + "; put the value in quotes to keep all of it";
   if (written.ends_with(';') || written.ends_with(','))
     return "the value ends with '" + std::string(1, written.back()) +
@@ -81,8 +81,7 @@ result<std::vector<file_setting>> parse_settings(std::string_view text, const st
   const auto wrong = [&](const std::string& message) { return error{errc::invalid_argument, message}; };
   std::string decoded;
   if (utf16_mark(text)) text = decoded = from_utf16(text);
-  if (text.substr(0, 2).find('\0') != std::string_view::npos)
-    return wrong(path + " is in UTF-16 without a byte-order mark; save it as UTF-8");
+  if (text.substr(0, 2).contains('\0')) return wrong(path + " is in UTF-16 without a byte-order mark; save it as UTF-8");
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   std::vector<file_setting> found;
   for (int number = 1; !text.empty(); ++number) {

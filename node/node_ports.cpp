@@ -58,7 +58,7 @@ bool serves_data(const config::node_options& options, const std::vector<messages
 
 std::string http_url(const config::node_options& options, const std::string& own_host, bool is_for_this_machine) {
   const auto& given = options.http_advertise;
-  if (given.find("://") != std::string::npos) return given;
+  if (given.contains("://")) return given;
   const auto url = [&](const std::string& endpoint, bool is_here) {
     // On loopback a node also speaks plain http (ports/server.cpp).
     return (options.certs.empty() || is_here ? "http://" : "https://") + endpoint;

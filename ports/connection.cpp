@@ -518,7 +518,7 @@ void connection::report_request(int status, std::size_t answer_bytes, bool is_st
   // The server itself has refused a request that no door is serving.
   const auto route = status < 400 ? std::nullopt : serving_ != nullptr ? serving_->record().route : served_route{};
   const auto reason = route ? std::to_string(status) : std::string();
-  if (route && route->outcomes.find(reason) == std::string_view::npos)
+  if (route && !route->outcomes.contains(reason))
     call.failed = {call.door, route->method, route->path, reason, route->is_callers_text};
   report(call);
 }

@@ -24,8 +24,7 @@ constexpr std::string_view manual_policy =
 // Excludes `..`, hidden files, and an absolute path.
 bool is_plain_path(std::string_view name) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~' && c != '\\'; };
-  return std::ranges::all_of(name, is_plain) && !name.starts_with('.') && !name.starts_with('/') &&
-         name.find("/.") == std::string_view::npos;
+  return std::ranges::all_of(name, is_plain) && !name.starts_with('.') && !name.starts_with('/') && !name.contains("/.");
 }
 
 struct manual_file {

@@ -150,7 +150,7 @@ std::optional<std::size_t> request_reader::find_end_of_head() {
       return std::nullopt;
     }
     // Refuses at once: programs that speak another protocol would wait for an answer (messages/security/foreign_protocol.hpp).
-    if (lines_ == 0 && all.substr(0, newline).find('\0') != std::string_view::npos) {
+    if (lines_ == 0 && all.substr(0, newline).contains('\0')) {
       refuse(400, "this is not an HTTP request");
       return std::nullopt;
     }

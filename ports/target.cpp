@@ -30,7 +30,7 @@ std::optional<std::string> decode(std::string_view written, plus means) {
 }  // namespace
 
 std::optional<target> read_target(std::string_view written) {
-  if (!written.starts_with('/') || written.find('#') != std::string_view::npos) return std::nullopt;
+  if (!written.starts_with('/') || written.contains('#')) return std::nullopt;
   const auto question = written.find('?');
   auto path = decode(written.substr(0, question), plus::is_plus);
   if (!path) return std::nullopt;

@@ -158,8 +158,8 @@ void cluster_readiness::on_unreached(const peer_unreached& news) {
   if (waits_in_vain || routing::is_outvoted(map, state.settings.self, state.peers.refusing(), is_about_self))
     die(fatal_status::refused, m->name + " says: " + news.reason);
   // The members that are connected know this node by its present data directory.
-  const bool is_stranger = 2 * (state.peers.connected().size() + 1) > map.members.size() &&
-                           news.reason.find(messages::known_otherwise_words) != std::string::npos;
+  const bool is_stranger =
+      2 * (state.peers.connected().size() + 1) > map.members.size() && news.reason.contains(messages::known_otherwise_words);
   const auto reason = is_stranger ? "a node of another installation answers there; check where the address leads" : news.reason;
   state.settings.events->write(severity::warn, "refused by node",
                                {{"node", m->name}, {"address", m->address}, {"reason", reason}});

@@ -196,7 +196,7 @@ constexpr std::size_t variable_bytes_max = 64 << 10;
 
 std::vector<std::string> variables_of(const answer& change) {
   const auto variable = [](const std::string& name, std::string_view value) {
-    const bool fits = value.size() <= variable_bytes_max && value.find('\0') == std::string_view::npos;
+    const bool fits = value.size() <= variable_bytes_max && !value.contains('\0');
     return fits ? name + "=" + std::string(value) : name;
   };
   if (const auto* changed = std::get_if<changed_answer>(&change.what)) {

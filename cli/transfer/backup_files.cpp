@@ -194,7 +194,7 @@ std::optional<error> why_held_back(const found_backups& looked, const backup::fi
   const auto newest_name = backup::name_of({.kind = backup::file_kind::full, .as_of = timestamp_at(kept_from_ms)});
   for (std::size_t i = 0; i < looked.unreadable.size(); ++i) {
     const auto name = std::filesystem::path(looked.unreadable_paths[i]).filename().string();
-    if (name.find(".full.") != std::string::npos && name > backup::name_of(oldest) && name <= newest_name)
+    if (name.contains(".full.") && name > backup::name_of(oldest) && name <= newest_name)
       return with_older_kept(looked.unreadable[i]);
   }
   return std::nullopt;

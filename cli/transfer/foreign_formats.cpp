@@ -51,7 +51,7 @@ std::string why_no_json(std::string_view line) {
     return "a command, not JSON; import does not run commands: " + std::string(commands_advice);
   if ((rest.starts_with('=') && !word.starts_with('"')) || word == "export")
     return "a name and a value, not JSON" + if_whole_file("a .env file", "env");
-  if (line.find_first_of(",;\t") != std::string_view::npos && line.find("\":") == std::string_view::npos)
+  if (line.find_first_of(",;\t") != std::string_view::npos && !line.contains("\":"))
     return "columns, as in CSV, not JSON" + if_whole_file("CSV", "csv");
   return "not a JSON object; each line must be one, such as {\"key\":\"a\",\"value\":\"1\"}" + if_whole_file("JSON", "json");
 }
@@ -59,8 +59,7 @@ std::string why_no_json(std::string_view line) {
 }  // namespace
 
 line_mistake why_no_text(std::string_view line, bool is_first) {
-  if (is_first && line.starts_with("PK\x03\x04") &&
-      (line.find("[Content_Types].xml") != std::string_view::npos || line.find("opendocument") != std::string_view::npos))
+  if (is_first && line.starts_with("PK\x03\x04") && (line.contains("[Content_Types].xml") || line.contains("opendocument")))
     return {0, "the file is a spreadsheet or another office document; save it as CSV in UTF-8"};
   if (is_first && line.starts_with("REDIS00"))
     return {0,
@@ -98,7 +97,7 @@ line_mistake why_no_object(std::string_view line, const json::flaw& wrong) {
     return {column, "the line ends within an object: the file was cut off here, or its objects take several lines" +
                         if_whole_file("JSON", "json")};
   }
-  if (content.find('\r') != std::string_view::npos)
+  if (content.contains('\r'))
     return {0, "a carriage return inside the line; save the file with line feeds at the ends of its lines"};
   const auto before = wrong.at == 0 ? 0 : line.find_last_not_of(blank_bytes, wrong.at - 1);
   const bool is_after_object = line[before] == '}';

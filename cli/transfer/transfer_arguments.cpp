@@ -137,7 +137,7 @@ class import_reader {
       order_.is_confirmed = true;
     } else if (word == "from") {
       const auto number = at_ < words_.size() ? read_line_number(words_[at_]) : std::nullopt;
-      if (here().find(':') != std::string_view::npos)
+      if (here().contains(':'))
         return std::string("to copy a running etcd, write: etcd import from URL; for Redis, write: import from redis://HOST");
       if (!number) return expected("the number of a line after from");
       order_.from_line = *number;

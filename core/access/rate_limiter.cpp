@@ -66,7 +66,7 @@ std::optional<error> rate_limiter::refusal(std::string_view user, const rate_lim
 
 bool is_over_limit(const kv::operation_response& response) {
   const auto* refusal = std::get_if<error>(&response);
-  return refusal != nullptr && refusal->code == errc::overloaded && refusal->message.find(over_limit_text) != std::string::npos;
+  return refusal != nullptr && refusal->code == errc::overloaded && refusal->message.contains(over_limit_text);
 }
 
 void rate_limiter::charge(std::string_view user, const rate_limits& limits, std::size_t requests, std::size_t bytes,

@@ -51,9 +51,7 @@ error disks_full_and_nodes_down(partition_id partition) {
                                "that are down, or give the full disks more room"};
 }
 
-bool are_disks_full(const error& refusal) {
-  return refusal.code == errc::read_only && refusal.message.find(disks_begin) != std::string::npos;
-}
+bool are_disks_full(const error& refusal) { return refusal.code == errc::read_only && refusal.message.contains(disks_begin); }
 
 error request_ahead() {
   return {errc::unavailable,
@@ -118,8 +116,7 @@ error transaction_over(std::string_view reason, bool has_advice) {
 
 // Where disks are full, or a lock that the transaction required is lost, beginning it again does not help.
 bool has_advice(const error& refusal) {
-  return refusal.code == errc::read_only || refusal.code == errc::lost ||
-         refusal.message.find(begin_again) != std::string::npos;
+  return refusal.code == errc::read_only || refusal.code == errc::lost || refusal.message.contains(begin_again);
 }
 
 }  // namespace kahuna

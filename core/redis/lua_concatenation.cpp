@@ -103,7 +103,7 @@ class operand_finder {
 
 std::string with_marked_operands(std::string_view script) {
   constexpr std::string_view addition = R"(+'\0..')";
-  if (script.find("..") == std::string_view::npos) return std::string(script);
+  if (!script.contains("..")) return std::string(script);
   std::string marked;
   std::string blanks;  // and comments, since the last token
   operand_finder finder;

@@ -102,7 +102,7 @@ int make_reply(lua_State* lua) {
     return 1;
   }
   if (Kind == reply_kind::error && text->starts_with('-')) text->remove_prefix(1);
-  const bool lacks_code = Kind == reply_kind::error && text->find(' ') == std::string_view::npos;
+  const bool lacks_code = Kind == reply_kind::error && !text->contains(' ');
   push_reply(lua, {Kind, 0, (lacks_code ? "ERR " : "") + std::string(*text)});
   return 1;
 }
@@ -152,7 +152,7 @@ std::optional<reply> lua_script::begin() {
   luaL_setfuncs(lua, functions, 1);
   lua_setglobal(lua, "redis");
   open_library(lua);
-  if (command_.words[1].view().find('%') != std::string_view::npos) meter_.expect_remainders();
+  if (command_.words[1].view().contains('%')) meter_.expect_remainders();
   return compile(lua, with_marked_operands(command_.words[1].view()));
 }
 

@@ -13,9 +13,7 @@ constexpr std::string_view name_letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJK
 constexpr std::size_t name_bytes_max = 64;
 
 bool is_made_of(std::string_view text, std::string_view more) {
-  return std::all_of(text.begin(), text.end(), [&](char c) {
-    return name_letters.find(c) != std::string_view::npos || more.find(c) != std::string_view::npos;
-  });
+  return std::all_of(text.begin(), text.end(), [&](char c) { return name_letters.contains(c) || more.contains(c); });
 }
 
 bool is_in_brackets(std::string_view host) { return host.size() > 2 && host.front() == '[' && host.back() == ']'; }
@@ -39,9 +37,7 @@ std::optional<endpoint> parse(std::string_view text) {
 
 }  // namespace
 
-std::string endpoint::text() const {
-  return (host.find(':') != std::string::npos ? '[' + host + ']' : host) + ':' + std::to_string(port);
-}
+std::string endpoint::text() const { return (host.contains(':') ? '[' + host + ']' : host) + ':' + std::to_string(port); }
 
 result<endpoint> parse_endpoint(std::string_view text) {
   if (auto parsed = parse(text)) return std::move(*parsed);
@@ -55,7 +51,7 @@ std::string why_no_endpoint(std::string_view text) {
   const auto colon = text.rfind(':');
   const auto host = text.substr(0, colon);
   // Several colons without brackets: an IPv6 address, in which the port is ambiguous.
-  if (colon != std::string_view::npos && !is_in_brackets(host) && host.find(':') != std::string_view::npos)
+  if (colon != std::string_view::npos && !is_in_brackets(host) && host.contains(':'))
     return wrong + "; an IPv6 address stands in brackets, e.g. [::1]:4870";
   if (colon != std::string_view::npos && !host.empty() && !parse_port(text.substr(colon + 1)))
     return wrong + " with a port from 1 to 65535";
@@ -69,7 +65,7 @@ bool is_same_endpoint(std::string_view a, std::string_view b) {
 }
 
 bool is_numeric(std::string_view host) {
-  return host.find(':') != std::string_view::npos || host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return host.contains(':') || host.find_first_not_of("0123456789.") == std::string_view::npos;
 }
 
 bool is_node_name(std::string_view name) { return !name.empty() && name.size() <= name_bytes_max && is_made_of(name, ""); }

@@ -78,7 +78,7 @@ std::optional<std::string> why_no_rule_prefix(std::string_view prefix) {
   if (prefix.size() > history_rule::prefix_bytes_max)
     return "the prefix has " + std::to_string(prefix.size()) + " bytes; give at most " +
            std::to_string(history_rule::prefix_bytes_max);
-  if (prefix.find('\0') != std::string_view::npos) return "the prefix contains a NUL byte, which no key has; leave it out";
+  if (prefix.contains('\0')) return "the prefix contains a NUL byte, which no key has; leave it out";
   if (prefix.starts_with(reserved_prefix))
     return "the prefix starts with " + std::string(reserved_prefix) + ", which is reserved; name a prefix of your own keys";
   return std::nullopt;

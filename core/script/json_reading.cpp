@@ -131,9 +131,7 @@ class json_reading final : public task {
 
   void read_number() {
     const auto near = rest_.substr(0, piece_bytes);
-    const auto has = [&](std::size_t at, std::string_view one_of) {
-      return at < near.size() && one_of.find(near[at]) != std::string_view::npos;
-    };
+    const auto has = [&](std::size_t at, std::string_view one_of) { return at < near.size() && one_of.contains(near[at]); };
     const auto end_of_digits = [&](std::size_t from) {
       const auto end = std::min(near.find_first_not_of("0123456789", from), near.size());
       if (end <= from) expect("a value");

@@ -84,7 +84,7 @@ result<std::vector<listener>> listen_on(const std::string& host, std::uint16_t p
     } else if (why = errno; !is_not_of_this_machine(why)) {
       // Some clients would reach the other program that listens there.
       for (const auto& l : listening) ::close(l.socket);
-      return error{errc::invalid_argument, (text.find(host) == std::string::npos ? text + ": " : "") + reason_of(why)};
+      return error{errc::invalid_argument, (!text.contains(host) ? text + ": " : "") + reason_of(why)};
     }
   }
   if (listening.empty()) return error{errc::invalid_argument, reason_of(why)};

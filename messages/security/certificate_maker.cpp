@@ -207,7 +207,7 @@ std::optional<error> check_order(const std::string& folder, const certificate_co
     return wrong("a user's name is 1 to 64 lower-case letters, digits, '-', '_' or '.', not " + routing::in_quotes(name));
   if (name == authority_folder) return wrong("'ca' is the folder of the authority; choose another name");
   for (const auto& host : order.hosts)
-    if (!routing::parse_endpoint((host.find(':') != std::string::npos ? "[" + host + "]" : host) + ":1"))
+    if (!routing::parse_endpoint((host.contains(':') ? "[" + host + "]" : host) + ":1"))
       return wrong(routing::in_quotes(host) + " is neither an address nor a host name");
   const auto path = folder + "/" + name;
   std::error_code failure;

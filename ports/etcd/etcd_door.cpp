@@ -32,8 +32,7 @@ request with_scheme(const request& asked) {
   named.asks_for = asked.asks_for;
   named.from = asked.from;
   for (const auto& [name, value] : asked.head) {
-    const bool is_token =
-        is_same_name(name, "token") || (is_same_name(name, "Authorization") && value.find(' ') == std::string::npos);
+    const bool is_token = is_same_name(name, "token") || (is_same_name(name, "Authorization") && !value.contains(' '));
     is_token ? named.head.add("Authorization", "Bearer " + value) : named.head.add(name, value);
   }
   return named;

@@ -190,7 +190,7 @@ void serve_reserve(const backend_pointer& cluster, reserve_request asked, answer
     return done(refused<allocation_answer>(sequence_outcome::invalid, "count: expected 1 to 2147483647"));
   if (id.size() > sequence_name_bytes_max)
     return done(refused<allocation_answer>(sequence_outcome::invalid, "idempotencyKey: expected at most 1024 bytes"));
-  if (name.find('\0') != std::string::npos)
+  if (name.contains('\0'))
     return done(refused<allocation_answer>(sequence_outcome::invalid, "name contains a NUL byte; leave it out"));
   kv::script_step script{.parameters = {{"state", key_of_sequence(name)}, {"amount", std::to_string(asked.count)}}};
   std::string source(read_state);

@@ -34,7 +34,7 @@ class kept_audit final : public audit {
   bool has_refused(std::string_view why) const {
     const std::lock_guard lock(mutex_);
     return std::any_of(events_.begin(), events_.end(), [&](const audit_event& event) {
-      return event.kind == audit_kind::refusal && !event.address.empty() && event.detail.find(why) != std::string::npos;
+      return event.kind == audit_kind::refusal && !event.address.empty() && event.detail.contains(why);
     });
   }
   // Returns a line for each ordered handover.

@@ -96,7 +96,7 @@ result<etcd_server::state> etcd_server::present() {
 result<bool> etcd_server::reports_corruption() {
   const auto status = ask<etcd::status_response>("Maintenance/Status", etcd::empty_response{});
   if (!status) return status.error().code == errc::unavailable ? result<bool>(status.error()) : false;
-  return std::ranges::any_of(status->errors, [](const auto& told) { return told.value.find("CORRUPT") != std::string::npos; });
+  return std::ranges::any_of(status->errors, [](const auto& told) { return told.value.contains("CORRUPT"); });
 }
 
 result<std::int64_t> etcd_server::ttl_of(std::int64_t lease) {
@@ -175,7 +175,7 @@ result<std::optional<etcd_server::expired_keys>> etcd_server::expiries(std::int6
 }
 
 bool etcd_server::shows_v2_keys() const {
-  return grpc_channel::peek_at_page(address_, "/v2/keys/").find(R"("dir":true,"nodes":[{)") != std::string::npos;
+  return grpc_channel::peek_at_page(address_, "/v2/keys/").contains(R"("dir":true,"nodes":[{)");
 }
 
 }  // namespace kahuna::cli

@@ -67,7 +67,7 @@ class csv_reader {
   // A quote that is closed only in a later row encloses at least the separators of one row.
   void check_quotes(const csv_row& row) {
     const auto may_hold_rows = [&](const csv_field& field) {
-      return field.text.find('\n') != std::string::npos &&
+      return field.text.contains('\n') &&
              std::cmp_greater_equal(std::ranges::count(field.text, heading_.separator) + 1, width_);
     };
     if (std::ranges::any_of(row.fields, may_hold_rows))

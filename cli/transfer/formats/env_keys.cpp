@@ -23,7 +23,7 @@ std::optional<std::string_view> assigned_name(std::string_view line) {
   if (name.starts_with("export ") || name.starts_with("export\t")) name = stripped(name.substr(7));
   // Spaces and marks that cannot be seen would become a part of the key.
   for (const std::string_view hidden : {"\xc2\xa0", "\xe2\x80", "\xe3\x80\x80", "\xef\xbb\xbf"})
-    if (name.find(hidden) != std::string_view::npos) return std::nullopt;
+    if (name.contains(hidden)) return std::nullopt;
   return !name.empty() && std::all_of(name.begin(), name.end(), is_of_variable) ? std::optional(name) : std::nullopt;
 }
 
@@ -101,7 +101,7 @@ class env_reader {
       remark("comment", "a # after a space begins a comment; if it belongs to the value, put the value in quotes");
     }
     for (std::size_t i = 0; i < value.size(); ++i) check_variable(at_ + i);
-    if (value.find('#') != std::string_view::npos)
+    if (value.contains('#'))
       remark(
           "hash",
           "the # is stored as a part of the value, but Node's dotenv takes it for a comment; put the value in single quotes");
@@ -120,7 +120,7 @@ class env_reader {
   }
 
   void check_other_formats(std::string_view value) {
-    const auto has = [&](std::string_view part) { return value.find(part) != std::string_view::npos; };
+    const auto has = [&](std::string_view part) { return value.contains(part); };
     if (has_java_escape(value))
       doubt("java", "the value has a backslash escape as in Java properties, which import does not read");
     else if (has("\\n") || has("\\r") || has("\\t"))

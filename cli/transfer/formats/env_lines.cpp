@@ -12,14 +12,12 @@ namespace {
 constexpr std::string_view first_of_name = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_";
 
 bool has_only_letters_and(std::string_view others, std::string_view text) {
-  return std::ranges::all_of(text, [&](char c) {
-    return (c >= '0' && c <= '9') || first_of_name.find(c) != std::string_view::npos ||
-           others.find(c) != std::string_view::npos;
-  });
+  return std::ranges::all_of(text,
+                             [&](char c) { return (c >= '0' && c <= '9') || first_of_name.contains(c) || others.contains(c); });
 }
 
 std::optional<std::string> written_for_all(std::string_view value) {
-  const auto has = [&](std::string_view part) { return value.find(part) != std::string_view::npos; };
+  const auto has = [&](std::string_view part) { return value.contains(part); };
   const auto has_one_of = [&](std::string_view bytes) { return value.find_first_of(bytes) != std::string_view::npos; };
   if (has_only_letters_and("./:@,+-", value)) return std::string(value);
   // python-dotenv expands ${NAME} and reads \\ and \' even in single quotes, and all readers take CR for a line end.
@@ -57,7 +55,7 @@ bool runs_in_shell(std::string_view line) {
   char open_quote = 0;
   for (const char c : line) {
     if (c == '`' && open_quote != '\'') return true;
-    if (open_quote == 0 && ends_word.find(c) != std::string_view::npos) return true;
+    if (open_quote == 0 && ends_word.contains(c)) return true;
     if (c == open_quote)
       open_quote = 0;
     else if (open_quote == 0 && (c == '\'' || c == '"'))

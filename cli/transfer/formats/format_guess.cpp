@@ -123,7 +123,7 @@ bool has_env_name(std::string_view path) {
 
 file_format guess_format(std::string_view text, std::string_view path, const reading_options& options) {
   const auto name = to_lower(path.substr(path.rfind('/') + 1));
-  const auto extension = name.find('.') == std::string::npos ? std::string() : name.substr(name.rfind('.') + 1);
+  const auto extension = !name.contains('.') ? std::string() : name.substr(name.rfind('.') + 1);
   const auto lines = leading_lines(text);
   if (!lines.empty() && begins_json(lines.front().content)) return file_format::json;
   refuse_by_extension(extension);

@@ -47,7 +47,7 @@ void read_any_csv(std::string& text, const reading_options& options, found_keys&
   read_csv(text, options, found);
   if (text.size() == size) return;
   for (const auto& entry : found.keys)
-    if (entry.value.find('\n') != std::string::npos)
+    if (entry.value.contains('\n'))
       return found.remark("line ends", "the value of " + cited(entry.key) +
                                            " has several lines; they end with CR LF in the file, and are stored with LF");
 }
@@ -81,7 +81,7 @@ std::variant<whole_file, file_mistake> read_whole_file(std::string text, std::st
                                                        const reading_options& options) {
   try {
     // Old Macs, and some spreadsheets on new ones, end lines with CR alone.
-    if (text.find('\n') == std::string::npos) std::replace(text.begin(), text.end(), '\r', '\n');
+    if (!text.contains('\n')) std::replace(text.begin(), text.end(), '\r', '\n');
     require_text(text);
     auto format = options.format ? *options.format : guess_format(text, path, options);
     found_keys found;

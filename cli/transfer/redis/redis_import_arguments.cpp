@@ -28,11 +28,11 @@ std::optional<redis_import_command> order_in_url(std::string_view url) {
     if (!order.database) return std::nullopt;
   }
   if (is_path) {
-    if (!place.starts_with('/') || place.find('?') != std::string::npos) return std::nullopt;
+    if (!place.starts_with('/') || place.contains('?')) return std::nullopt;
     order.server = {"redis", "", place};
     return order;
   }
-  const bool has_port = place.find(':') != std::string::npos && !place.ends_with(']');
+  const bool has_port = place.contains(':') && !place.ends_with(']');
   const auto endpoint = routing::parse_endpoint(has_port ? place : place + ":6379");
   if (!endpoint) return std::nullopt;
   order.server = {"redis", endpoint->host, endpoint->text(), has_tls};
@@ -78,7 +78,7 @@ bool is_redis_import(const std::vector<std::string>& words) {
 std::variant<redis_import_command, std::string> read_redis_import(const std::vector<std::string>& words) {
   const auto& url = words[redis_url_word];
   auto order = order_in_url(url);
-  if (!order && url.find('@') != std::string::npos)
+  if (!order && url.contains('@'))
     return "other users of this machine can see a login in the URL; set REDISCLI_AUTH to the password, and add: user NAME";
   if (!order) return "expected a URL such as redis://10.0.0.1:6379/0, rediss://cache.example or unix:///run/redis.sock?db=0";
   for (auto at = redis_url_word + 1; at < words.size(); ++at)

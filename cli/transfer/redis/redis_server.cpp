@@ -108,7 +108,7 @@ std::optional<error> redis_server::read_overview() {
   connection_->put({"INFO"});
   const auto info = connection_->next();
   // Without that section, a server would seem to be empty.
-  connection_->require(info.text.view().find("# Keyspace") != std::string_view::npos);
+  connection_->require(info.text.view().contains("# Keyspace"));
   if (connection_->failure()) return connection_->failure();
   has_answered_ = true;
   return watch_.on_overview(overview_in(info.text.view()));

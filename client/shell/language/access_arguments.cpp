@@ -93,7 +93,7 @@ bool take_role(argument_reader& in, bool is_grant, access_order& order) {
 bool take_access_name(argument_reader& in, std::string_view what, std::string& name) {
   if (!in.is_text()) return in.fail_expecting(what);
   // etcd has `user add ann:password`.
-  if (in.is_text_hidden() && in.here().text.find(':') != std::string::npos) return in.fail_expecting("a name without a colon");
+  if (in.is_text_hidden() && in.here().text.contains(':')) return in.fail_expecting("a name without a colon");
   if (!routing::is_node_name(in.here().text))
     return in.fail(in.here().column, "a name is 1 to 64 lower-case letters, digits, '-', '_' or '.'");
   return in.take_text(what, name);

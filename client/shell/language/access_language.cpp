@@ -75,7 +75,7 @@ bool asks_for_password(std::string_view line) {
 
 bool may_tell_password(std::string_view line) {
   // A JSON request (json_request.hpp).
-  if (lower_first_word(line).starts_with('{')) return line.find("\"password\"") != std::string_view::npos;
+  if (lower_first_word(line).starts_with('{')) return line.contains("\"password\"");
   for (std::size_t at = 0; at != std::string_view::npos; at = next_command(line, at))
     if (begins_with_password(line.substr(at))) return true;
   return false;

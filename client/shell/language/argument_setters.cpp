@@ -192,7 +192,7 @@ std::string advice_on_lone_prefix(const std::string& prefix) {
   if (is_unlimited || is_time_with_unit(prefix))
     return "; " + shown_raw(prefix) + " is taken for the prefix, so name a prefix before it, or for the keys without a rule " +
            "write: cluster set history-max-age " + (is_unlimited ? "off" : shown_raw(prefix));
-  if (prefix.find(' ') == std::string::npos) return {};
+  if (!prefix.contains(' ')) return {};
   return "; all of " + quote(prefix) + " is taken for the prefix, so put the time outside of the quotes";
 }
 

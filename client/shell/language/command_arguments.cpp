@@ -36,7 +36,7 @@ bool names_several_keys(std::string_view line) {
 }  // namespace
 
 std::string line_of(const std::vector<std::string>& words) {
-  if (words.size() == 1 && words.front().find(' ') != std::string::npos) return words.front();
+  if (words.size() == 1 && words.front().contains(' ')) return words.front();
   auto line = words_line(words, second_word::as_it_is);
   // `get by`: the system's shell removed the quotes that this language needs. No other keyword becomes a name: with an empty
   // variable, `export after $LAST` would otherwise export nothing.

@@ -18,7 +18,7 @@ std::string variable_of(std::string_view setting) {
 
 // Whether the container's runtime set it. A person gives a port as a number, and a node no name with a slash.
 bool describes_service(std::string_view setting, std::string_view value) {
-  return (setting == "port" && value.find("://") != std::string_view::npos) || (setting == "name" && value.starts_with('/'));
+  return (setting == "port" && value.contains("://")) || (setting == "name" && value.starts_with('/'));
 }
 
 bool is_in(const char* const* environment, std::string_view variable) {

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view unready_words = "not ready: ";
 
 bool tells_of_damage(std::string_view trouble) {
-  const auto has = [&](std::string_view words) { return trouble.find(words) != std::string_view::npos; };
+  const auto has = [&](std::string_view words) { return trouble.contains(words); };
   return has("data is damaged") || has("replace its data") || has("replaces its data");
 }
 

@@ -80,8 +80,7 @@ datum number_of(const datum& d, bool may_round = false) {
   const auto number = std::strtod(text.c_str(), &end);
   require(*end == '\0');
   const auto exact = std::strtold(text.c_str(), nullptr);
-  require(may_round || text.find('.') == std::string::npos || std::abs(number) < 0x1p53 || std::abs(number) >= 0x1p63 ||
-          number == exact);
+  require(may_round || !text.contains('.') || std::abs(number) < 0x1p53 || std::abs(number) >= 0x1p63 || number == exact);
   return text.find_first_of(".eE") == std::string::npos && exact >= -0x1p63L && exact < 0x1p63L ? of_integer(exact)
                                                                                                 : of_float(number);
 }

@@ -66,7 +66,7 @@ struct served {
 };
 
 bool has(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return true;
+  if (text.contains(part)) return true;
   CAF_MESSAGE("'" << text << "' has no '" << part << '\'');
   return false;
 }
@@ -348,7 +348,7 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
     return eventually(milliseconds(60'000), [&] {
       const auto ran = here.nodes.run_impatient_cli(1, {"--timeout", "300ms", "-e", command});
       CAF_CHECK_EQUAL(ran.status, 1);
-      return (ran.output + ran.error).find("unavailable") != std::string::npos;
+      return (ran.output + ran.error).contains("unavailable");
     });
   };
   CAF_CHECK(is_refused("get k100000"));
@@ -666,7 +666,7 @@ CAF_TEST(the keys of a second cluster are added without harm to the first) {
   served first(one_node);
   first.cli({}, "set both first\nset own 1\n");
   const auto refused = first.cli({"restore", rescued}, "", 1);
-  CAF_CHECK(has(refused, "import - nx") && refused.find("data directories") == std::string::npos);
+  CAF_CHECK(has(refused, "import - nx") && !refused.contains("data directories"));
   CAF_CHECK(has(first.cli({"backup", "show", rescued, "st"}), ": 1 key\n"));
   first.cli({"import", "-", "nx"}, first.nodes.run_cli(1, {"backup", "show", rescued}).output);
   CAF_CHECK_EQUAL(first.keys(), "both=first\nown=1\nstray=1\n");
@@ -728,7 +728,7 @@ CAF_TEST(the memory of undo and of restores from a pipe does not grow with the k
     std::size_t peak = 0;
     for (; running.is_running(); std::this_thread::sleep_for(milliseconds(5))) {
       const auto status = read_file("/proc/" + std::to_string(running.id()) + "/status");
-      if (const auto at = status.find("VmHWM:"); at != std::string::npos && status.find("kahuna-cli") != std::string::npos)
+      if (const auto at = status.find("VmHWM:"); at != std::string::npos && status.contains("kahuna-cli"))
         peak = std::stoull(status.substr(at + 6));
     }
     CAF_CHECK(running.wait(milliseconds(0)).value().status == 0);

@@ -90,7 +90,7 @@ CAF_TEST(many keys are deleted after a question) {
   CAF_CHECK_EQUAL(cli({}, "set d/1 x\nset d/2 x\nset d/e/3 x\nset k x\n").status, 0);
   const auto refused = cli({"delete", "by", "prefix", "d/"});
   CAF_CHECK_EQUAL(refused.status, 1);
-  CAF_CHECK(refused.error.find("write yes at the end") != std::string::npos);
+  CAF_CHECK(refused.error.contains("write yes at the end"));
   CAF_CHECK_EQUAL(said({}, "delete by bucket d yes\nkeys\n"), "2 deleted\nd/e/3\nk\n2 keys\n");
 
   const temporary_directory home;
@@ -173,9 +173,9 @@ CAF_TEST(a hint counts the keys that only start with the given name) {
   CAF_CHECK(listed.error.find("3 keys start with app/web, which scan by prefix lists and delete by prefix deletes\n") !=
             std::string::npos);
   CAF_CHECK_EQUAL(cli({"get", "by", "bucket", "app/web"}).error, "");
-  CAF_CHECK(cli({"get", "app/"}).error.find("3 keys start with app/: scan by prefix lists them\n") != std::string::npos);
+  CAF_CHECK(cli({"get", "app/"}).error.contains("3 keys start with app/: scan by prefix lists them\n"));
   CAF_CHECK(cli({"watch", "app/web/", "for", "10ms"})
-                .error.find("2 keys start with app/web/: watch by prefix reports their changes\n") != std::string::npos);
+                .error.contains("2 keys start with app/web/: watch by prefix reports their changes\n"));
 }
 
 // Values may have two lines and any text. Answers name their requests.
@@ -220,7 +220,7 @@ CAF_TEST(what is exported can be imported) {
   CAF_CHECK_EQUAL(exported({"big/7/", "limit", "2", "after", "big/7/1057"}).find("{\"key\":\"big/7/107\""), 0u);
   const auto misnamed = cli({"export", "./all.jsonl"});
   CAF_CHECK_EQUAL(misnamed.status, 0);
-  CAF_CHECK(misnamed.error.find("; ./all.jsonl is a prefix of keys; to write a file: ") != std::string::npos);
+  CAF_CHECK(misnamed.error.contains("; ./all.jsonl is a prefix of keys; to write a file: "));
   CAF_CHECK(misnamed.error.ends_with(" export > FILE\n"));
   // A truncated file ends with a whole line; the suggested command writes the rest.
   const temporary_directory home;
@@ -315,7 +315,7 @@ CAF_TEST(a value that a shell would run is exported as a variable only on reques
   const auto refused = cli({"export", "shell/", "format", "env"});
   CAF_CHECK_EQUAL(refused.status, 1);
   CAF_CHECK_EQUAL(refused.output, "");
-  CAF_CHECK(refused.error.find("would run a part of the value of shell/A") != std::string::npos);
+  CAF_CHECK(refused.error.contains("would run a part of the value of shell/A"));
   CAF_CHECK_EQUAL(cli({"export", "shell/", "format", "env", "anyway"}).output, "A=\"it's `id`\"\n");
 }
 
@@ -453,7 +453,7 @@ CAF_TEST(an exact import makes the keys those of the export) {
                                    {exported({"after", "a/1"}), "does not end like a whole export"}}) {
     const auto ran = cli({"import", save("part.jsonl", lines), "exact", "yes"});
     CAF_CHECK_EQUAL(ran.status, 1);
-    CAF_CHECK_EQUAL(ran.error.find(why) != std::string::npos ? "" : ran.error, "");
+    CAF_CHECK_EQUAL(ran.error.contains(why) ? "" : ran.error, "");
   }
   CAF_CHECK_EQUAL(cli({"import", all, "prefix", "", "exact", "yes"}).status, 2);
   CAF_CHECK_EQUAL(cli({"import", some, "prefix", "b/", "exact", "yes"}).status, 1);
@@ -498,8 +498,7 @@ CAF_TEST(the first permanent error ends an import at once) {
     writer << lines << std::flush;
     if (signal != 0) {
       CAF_CHECK(eventually(
-          std::chrono::seconds(20), [&] { return cli({"exists", "piped"}).output.find("exists") != std::string::npos; },
-          milliseconds(50)));
+          std::chrono::seconds(20), [&] { return cli({"exists", "piped"}).output.contains("exists"); }, milliseconds(50)));
       import.send(signal);
     }
     const auto ended = import.wait(std::chrono::seconds(20));
@@ -612,12 +611,12 @@ CAF_TEST(single commands run without a terminal) {
   CAF_CHECK_EQUAL(field("holders db", "status"), "\"free\"");
   // They need a shell that goes on, or a person.
   for (const auto* text : {"begin", "commit", "watch a", "observe db", "session", "end session"})
-    CAF_CHECK(wrong(text).find("needs an interactive shell") != std::string::npos);
-  CAF_CHECK(wrong("lock db").find("add ex TIME") != std::string::npos);
-  CAF_CHECK(wrong("set a 1 session").find("ex TIME instead") != std::string::npos);
-  CAF_CHECK(wrong("unlock db").find("token") != std::string::npos);
-  CAF_CHECK(wrong("delete by prefix l/").find("write yes") != std::string::npos);
-  CAF_CHECK(wrong("user add ann with password").find("JSON request") != std::string::npos);
+    CAF_CHECK(wrong(text).contains("needs an interactive shell"));
+  CAF_CHECK(wrong("lock db").contains("add ex TIME"));
+  CAF_CHECK(wrong("set a 1 session").contains("ex TIME instead"));
+  CAF_CHECK(wrong("unlock db").contains("token"));
+  CAF_CHECK(wrong("delete by prefix l/").contains("write yes"));
+  CAF_CHECK(wrong("user add ann with password").contains("JSON request"));
   CAF_CHECK_EQUAL(wrong("get a\nget b"), "column 6: one command at a time; write \\n in quotes for a line break in a value");
   CAF_CHECK_EQUAL(wrong("set a"), "column 6: expected a value, found end of line");
   CAF_CHECK_EQUAL(wrong(" # nothing"), "the command is empty; help lists all commands");

@@ -62,7 +62,7 @@ CAF_TEST(the exit status is 0 only after a commit) {
 CAF_TEST(standard input that cannot be read is an error) {
   const auto ran = kahuna::testing::run({"/bin/sh", "-c", R"(exec "$0" -c "$1" </)", cli_program(), nodes.endpoint(1)});
   CAF_CHECK_EQUAL(ran.status, 1);
-  CAF_CHECK(ran.error.find("cannot read standard input") != std::string::npos);
+  CAF_CHECK(ran.error.contains("cannot read standard input"));
 }
 
 CAF_TEST(run reads a file or standard input) {
@@ -94,7 +94,7 @@ CAF_TEST(the lines of a script never run as commands) {
 }
 
 CAF_TEST(atomic changes all keys or none) {
-  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).find("-- brief expires in 60 ms") != std::string::npos);
+  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).contains("-- brief expires in 60 ms"));
   said({"set", "ann", "7"});
   const std::vector<std::string> transfer{"atomic", "add ben 5", "add ann -5 min 0"};
   CAF_CHECK_EQUAL(said(transfer), "0|r0 ben added 5\nr1 ann added 2\ncommitted\n|");

@@ -43,7 +43,7 @@ void type_by_hand(terminal& shell, const std::string& command) {
   shell.type(command);
   CHECK_SHOWS(shell, command);
   const auto state = "/proc/" + std::to_string(shell.id()) + "/stat";
-  CAF_CHECK(eventually(milliseconds(30'000), [&] { return read_file(state).find(") S ") != std::string::npos; }));
+  CAF_CHECK(eventually(milliseconds(30'000), [&] { return read_file(state).contains(") S "); }));
   shell.type("\r");
 }
 
@@ -139,7 +139,7 @@ CAF_TEST(the prompt names a cluster on another machine) {
 CAF_TEST(a transaction as of the future is refused at once) {
   const auto begun = nodes.run_cli(1, {}, "begin as of now\nrollback\nbegin as of 4102444800000\n");
   CAF_CHECK_EQUAL(begun.status, 1);
-  CAF_CHECK(begun.output.find("error: invalid_argument: that moment is in the future") != std::string::npos);
+  CAF_CHECK(begun.output.contains("error: invalid_argument: that moment is in the future"));
   CAF_CHECK_EQUAL(begun.output.find("aborted"), std::string::npos);
 }
 

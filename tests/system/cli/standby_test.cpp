@@ -21,7 +21,7 @@ namespace {
 constexpr milliseconds patience(60'000);
 
 bool tells(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return true;
+  if (text.contains(part)) return true;
   CAF_MESSAGE("'" << text << "' has no '" << part << '\'');
   return false;
 }
@@ -62,11 +62,11 @@ struct followed_folder {
   }
   std::string said() const { return read_file(top.path() / "follower.log"); }
   bool comes_to_say(const std::string& text) const {
-    return eventually(patience, [&] { return said().find(text) != std::string::npos; }) || tells(said(), text);
+    return eventually(patience, [&] { return said().contains(text); }) || tells(said(), text);
   }
   bool is_reached_by(const cluster& standby) const {
     const auto has_it = [&] {
-      return standby.run_cli(1, {"--format", "json", "status"}).output.find("\"as_of\":\"" + moment) != std::string::npos;
+      return standby.run_cli(1, {"--format", "json", "status"}).output.contains("\"as_of\":\"" + moment);
     };
     return eventually(patience, has_it, milliseconds(100)) || tells(said(), moment);
   }
@@ -276,8 +276,7 @@ CAF_TEST(a standby that is killed twice under load has the last backup with its 
       standby.nodes.kill_all();
       standby.nodes.start_all();
       CAF_REQUIRE(eventually(
-          patience,
-          [&] { return standby.nodes.run_cli(1, {"status"}).output.find(" 0 without a leader") != std::string::npos; },
+          patience, [&] { return standby.nodes.run_cli(1, {"status"}).output.contains(" 0 without a leader"); },
           milliseconds(100)));
       folder.follow(standby.nodes, as_admin);
     }

@@ -156,7 +156,7 @@ CAF_TEST(a client continues after its callbacks have thrown and can be closed) {
   CAF_CHECK(ended.lock("l", {.wait = std::chrono::seconds(60)}).has_value());
   const auto outcome = std::make_shared<std::promise<bool>>();
   ended.submit_transaction(fail, {}, [outcome](const auto& committed) {
-    outcome->set_value(!committed && committed.error().message.find("has thrown") != std::string::npos);
+    outcome->set_value(!committed && committed.error().message.contains("has thrown"));
   });
   CAF_CHECK(outcome->get_future().get());
   ended.close();
@@ -286,7 +286,7 @@ CAF_TEST(calls end while a callback blocks the thread of their client) {
     CAF_CHECK(!open->set({.key = "in_transaction", .value = "1"}));
     for (auto& [code, call] : calls) {
       const auto failure = call.get();  // A call that hangs here ends the program by its timeout.
-      CAF_CHECK(failure && failure->code == code && failure->message.find("thread is blocked") != std::string::npos);
+      CAF_CHECK(failure && failure->code == code && failure->message.contains("thread is blocked"));
     }
   }
   // A write that was reported as failed cannot be committed.

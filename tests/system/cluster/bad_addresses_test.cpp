@@ -74,7 +74,7 @@ CAF_TEST(an address that can not be dialed is refused by every way in) {
     const auto asked = library.change_members(routing::add_member{"n4", address});
     CAF_REQUIRE(!asked);
     CAF_CHECK(asked.error().code == errc::invalid_argument);
-    CAF_CHECK(asked.error().message.find("is not of the form HOST:PORT") != std::string::npos);
+    CAF_CHECK(asked.error().message.contains("is not of the form HOST:PORT"));
     const temporary_directory directory;
     const auto data = directory.path() / "data";
     for (const auto& option :
@@ -83,7 +83,7 @@ CAF_TEST(an address that can not be dialed is refused by every way in) {
       command.insert(command.end(), option.begin(), option.end());
       const auto said = run(command);
       CAF_CHECK_EQUAL(said.status, 2);
-      CAF_CHECK(said.error.find("is not of the form HOST:PORT") != std::string::npos);
+      CAF_CHECK(said.error.contains("is not of the form HOST:PORT"));
       CAF_CHECK(!std::filesystem::exists(data));
     }
   }
@@ -110,8 +110,7 @@ CAF_TEST(a foreign node at the address of a new member does not stop any node) {
   CAF_CHECK_EQUAL(order(nodes, 1, "cluster add n5=" + others.endpoint(1)).value("status", ""), "waiting");
   const auto have_met = [&] {
     bool is_noted = true;
-    for (int node = 1; node <= 3; ++node)
-      is_noted &= !nodes.is_running(node) || nodes.log(node).find("refused by node") != std::string::npos;
+    for (int node = 1; node <= 3; ++node) is_noted &= !nodes.is_running(node) || nodes.log(node).contains("refused by node");
     return is_noted;
   };
   CAF_CHECK(eventually(milliseconds(30'000), have_met));
@@ -127,7 +126,7 @@ CAF_TEST(status names an address that leads to another cluster) {
   other.start_all_and_wait();
   const auto addresses = one.endpoint(1) + ',' + other.endpoint(1);
   const auto is_named = [&] {
-    return run({cli_program(), "--connect", addresses, "status"}).output.find(" leads to another cluster") != std::string::npos;
+    return run({cli_program(), "--connect", addresses, "status"}).output.contains(" leads to another cluster");
   };
   CAF_CHECK(eventually(milliseconds(10'000), is_named));
   CAF_CHECK_EQUAL(one.run_cli(1, {"status"}).output.find("another cluster"), std::string::npos);
@@ -149,9 +148,7 @@ CAF_TEST(a late founder that cannot vote says so) {
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
   nodes.kill(1);
   nodes.start(3);
-  const auto says = [&](const std::string& text) {
-    return nodes.run_cli(2, {"status"}).output.find(text) != std::string::npos;
-  };
+  const auto says = [&](const std::string& text) { return nodes.run_cli(2, {"status"}).output.contains(text); };
   CAF_CHECK(
       eventually(milliseconds(30'000), [&] { return says("n3: not ready: this node has no data yet"); }, milliseconds(200)));
   CAF_CHECK(says("16 partitions have no quorum"));
@@ -160,13 +157,13 @@ CAF_TEST(a late founder that cannot vote says so) {
 CAF_TEST(a founder with another timeout ends while a cluster with own logs is being formed) {
   cluster nodes({.node_arguments = {"--logs", "own"}});
   nodes.start(1);
-  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return nodes.log(1).find(" started ") != std::string::npos; }));
+  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return nodes.log(1).contains(" started "); }));
   nodes.set_arguments(3, {"--election-timeout", "500"});
   nodes.start(3);
   const auto ended = nodes.wait_for_end(3, milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 2);
-  CAF_CHECK(nodes.log(3).find("--election-timeout is 300ms here and 500ms there") != std::string::npos);
+  CAF_CHECK(nodes.log(3).contains("--election-timeout is 300ms here and 500ms there"));
   CAF_CHECK(nodes.is_running(1));
   nodes.set_arguments(3, {});
   nodes.start_all_and_wait();
@@ -195,7 +192,7 @@ CAF_TEST(a cluster whose map has such an address starts and can remove that memb
   nodes.start(1);
   CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return !nodes.is_running(1) || nodes.is_ready(1); }));
   CAF_REQUIRE(nodes.is_running(1));
-  CAF_CHECK(nodes.run_cli(1, {"--get", "k"}).output.find(" v") != std::string::npos);
+  CAF_CHECK(nodes.run_cli(1, {"--get", "k"}).output.contains(" v"));
   // Some addresses are not valid UTF-8.
   const auto answer = http_get(nodes.http_port(1), "/v1/cluster", milliseconds(20'000));
   CAF_REQUIRE(answer.has_value());

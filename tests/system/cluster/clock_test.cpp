@@ -130,7 +130,7 @@ CAF_TEST(locks stay with their holders when one clock jumps and when it is put r
   clocks.change(2, 900);
   check_locks(connection);
   check_expiry(connection, "ahead-");
-  CAF_CHECK(eventually(timeout, [&] { return nodes.log(2).find("clock is off") != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return nodes.log(2).contains("clock is off"); }));
   CAF_CHECK(nodes.log(1).find("clock is off") == std::string::npos);
 
   // It restarts with the wrong clock, and leads again.

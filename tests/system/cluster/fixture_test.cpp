@@ -33,9 +33,9 @@ CAF_TEST(a start fails with the log of a node that has exited) {
     cluster nodes({.nodes = count});
     nodes.set_arguments(count, {"--no-such-option"});
     const auto failure = failure_of_start(nodes);
-    CAF_CHECK(failure.find("a node has exited") != std::string::npos);
+    CAF_CHECK(failure.contains("a node has exited"));
     CAF_CHECK(failure.find(nodes.node_name(count) + " (ended)") != std::string::npos);
-    CAF_CHECK(failure.find("no-such-option") != std::string::npos);
+    CAF_CHECK(failure.contains("no-such-option"));
   }
 }
 

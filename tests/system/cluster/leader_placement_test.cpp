@@ -48,7 +48,7 @@ CAF_TEST(leaders are in the preferred zone while it is up) {
   nodes.start_all_and_wait();
   const auto prefer = [&](const std::string& zone) { return nodes.run_cli(1, {"cluster", "set", "leader-zone", zone}); };
   CAF_REQUIRE(eventually(placing_patience, [&] { return prefer("east").status == 0; }, placing_interval));
-  CAF_CHECK(prefer("north").output.find("no member is in that zone") != std::string::npos);
+  CAF_CHECK(prefer("north").output.contains("no member is in that zone"));
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
 
   nodes.kill(3);
@@ -70,7 +70,7 @@ CAF_TEST(a zone has one spelling and a node leaves it only after a confirmation)
   for (const int node : {1, 2, 3}) nodes.set_arguments(node, {"--zone", node == 1 ? "west" : node == 2 ? "east" : "East"});
   std::string status;
   const auto comes_to_say = [&](const std::string& words) {
-    const auto says_so = [&] { return (status = nodes.run_cli(1, {"status"}).output).find(words) != std::string::npos; };
+    const auto says_so = [&] { return (status = nodes.run_cli(1, {"status"}).output).contains(words); };
     if (!eventually(placing_patience, says_so, placing_interval)) CAF_FAIL(words << " is not in " << status);
   };
   const auto restart_with = [&](std::vector<std::string> arguments) {
@@ -83,7 +83,7 @@ CAF_TEST(a zone has one spelling and a node leaves it only after a confirmation)
   comes_to_say("ast must not fail");
 
   restart_with({});
-  CAF_CHECK(nodes.log(1).find("--zone is missing, so the node stays in zone west") != std::string::npos);
+  CAF_CHECK(nodes.log(1).contains("--zone is missing, so the node stays in zone west"));
   comes_to_say("healthy");
   comes_to_say("west (n1)");
   restart_with({"--zone", "north"});

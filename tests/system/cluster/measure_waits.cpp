@@ -77,7 +77,7 @@ class writer {
 bool put(const std::string& host, int port) {
   tcp_socket connection(port, host);
   return connection.send("PUT /v1/keys/by/http HTTP/1.0\r\nHost: " + host + "\r\nContent-Length: 1\r\n\r\nv") &&
-         connection.receive_all(timeout).find(" 200 ") != std::string::npos;
+         connection.receive_all(timeout).contains(" 200 ");
 }
 
 struct event {
@@ -188,7 +188,7 @@ class stage {
     order({"set", "leaders", how});
     const auto has_moved = [&] {
       const auto seen = http_get(nodes_.http_port(1), "/v1/cluster", timeout, nodes_.host(1));
-      return seen && (seen->body.find("\"shared\"") == std::string::npos) == (how == "spread");
+      return seen && (!seen->body.contains("\"shared\"")) == (how == "spread");
     };
     KAHUNA_CHECK(eventually(timeout, has_moved, milliseconds(100)), how);
     if (how != "spread") settle();
@@ -223,7 +223,7 @@ int main(int argc, char** argv) {
   stage nodes(std::move(network));
   auto events = nodes.events();
   std::erase_if(events, [&](const event& one) {
-    const auto is_named = [&](const std::string& word) { return one.name.find(word) != std::string::npos; };
+    const auto is_named = [&](const std::string& word) { return one.name.contains(word); };
     return !words.empty() && std::ranges::none_of(words, is_named);
   });
   if (events.empty()) {

@@ -240,7 +240,7 @@ CAF_TEST(a node that can not be reached says which address the others use) {
   moved.host = "127.0.0.14";
   nodes.start(moved);
   const auto expected = "the other members look for this node at 127.0.0.2:" + std::to_string(moved.port);
-  CAF_CHECK(eventually(timeout, [&] { return movers::said(moved).find(expected) != std::string::npos; }, interval));
+  CAF_CHECK(eventually(timeout, [&] { return movers::said(moved).contains(expected); }, interval));
   CAF_MESSAGE(movers::said(moved));
 }
 

@@ -67,7 +67,7 @@ class scraper {
       if (!nodes.is_running(node)) continue;
       for (const auto& [name, value] : read_metrics(nodes.http_port(node)).series) {
         const auto labels = name.find('{');
-        if (name.find("_bucket{") != std::string::npos) continue;
+        if (name.contains("_bucket{")) continue;
         series_[name.substr(0, labels) + '{' + target + (labels == std::string::npos ? "}" : ',' + name.substr(labels + 1))]
                [scrapes_] = value;
       }
@@ -188,11 +188,10 @@ CAF_TEST(status and the alerts and a rescue name the partitions that two of five
   std::string numbers;
   for (const auto id : lost.partitions) numbers += std::to_string(id) + ", ";
   const auto warned = restore_rescued(nodes, survivors);
-  if (warned.find("majority of the replicas of the partitions " + numbers + "so") == std::string::npos ||
-      warned.find("transaction on several") == std::string::npos)
+  if (!warned.contains("majority of the replicas of the partitions " + numbers + "so") ||
+      !warned.contains("transaction on several"))
     CAF_ERROR(warned);
   survivors.push_back(*lost.nodes.begin());
   const auto whole = restore_rescued(nodes, survivors);
-  if (whole.find("majority") != std::string::npos || whole.find("transaction on several") != std::string::npos)
-    CAF_ERROR(whole);
+  if (whole.contains("majority") || whole.contains("transaction on several")) CAF_ERROR(whole);
 }

@@ -155,13 +155,13 @@ void check_upgrade(int level) {
     const auto key = "conditional-" + std::to_string(i);
     const auto asked = nodes.run_cli(1 + i % 3, {"--timeout", "2000"},
                                      "set " + key + " \"kept\"\ndelete " + key + " cmp \"other\"\nget " + key + "\n");
-    CAF_CHECK(asked.output.find("r0 kept") != std::string::npos);
+    CAF_CHECK(asked.output.contains("r0 kept"));
   }
   for (const std::string command : {"lock mixed", "set mixed 1 session"}) {
     if (level >= 4) break;
     const auto asked = nodes.run_cli(2, {"--timeout", "2000"}, command + '\n');
     CAF_CHECK_NOT_EQUAL(asked.status, 0);
-    if (asked.output.find("older release") == std::string::npos) CAF_ERROR(command << ": " << asked.output);
+    if (!asked.output.contains("older release")) CAF_ERROR(command << ": " << asked.output);
   }
   // An upgraded node runs a transaction by HTTP in steps, without waiting for the format level of whole ones.
   if (level == 5) {
@@ -189,19 +189,19 @@ void check_upgrade(int level) {
   const auto together =
       nodes.run_cli(2, {}, "lock upgraded ex 1m note new\nset upgraded/1 here session\nget upgraded/1\nholders upgraded\n");
   CAF_CHECK_EQUAL(together.status, 0);
-  CAF_CHECK(together.output.find("r0 here") != std::string::npos);
+  CAF_CHECK(together.output.contains("r0 here"));
   CAF_REQUIRE(nodes.stop(1).has_value());
   nodes.start_all_and_wait();
   const auto after = nodes.run_cli(3, {}, "holders upgraded\nget upgraded/1\nwatch by prefix upgraded state for 500ms\n");
-  CAF_CHECK(after.output.find(" new\n") != std::string::npos);
-  CAF_CHECK(after.output.find("r-1 not found") != std::string::npos);
-  CAF_CHECK(after.output.find("0 events") != std::string::npos);
+  CAF_CHECK(after.output.contains(" new\n"));
+  CAF_CHECK(after.output.contains("r-1 not found"));
+  CAF_CHECK(after.output.contains("0 events"));
   serves();
   // Released clients still work.
   const auto asked = run({old + "/kahuna-cli", "-c", nodes.endpoint(3), "--timeout", "5000"},
                          "set released \"client\"\nget released\ndelete released\n");
   CAF_CHECK_EQUAL(asked.status, 0);
-  CAF_CHECK(asked.output.find("r0 client") != std::string::npos);
+  CAF_CHECK(asked.output.contains("r0 client"));
   CAF_REQUIRE(nodes.stop(1).has_value());
   nodes.set_program(1, old_node);
   nodes.start(1);
@@ -214,14 +214,14 @@ void check_upgrade(int level) {
     const auto refused = nodes.wait_for_end(1, milliseconds(10'000));
     CAF_REQUIRE(refused.has_value());
     CAF_CHECK_EQUAL(refused->status, 2);
-    CAF_CHECK(nodes.log(1).find("start that version") != std::string::npos);
+    CAF_CHECK(nodes.log(1).contains("start that version"));
   }
   nodes.set_program(1, "");
   nodes.start_all_and_wait();
   serves();
   // Each of three nodes holds all data, so the partitions share one log.
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"-e", "cluster remove n4"}).status, 0);
-  const auto shares = [&] { return nodes.run_cli(1, {"--status"}).output.find("one for all partitions") != std::string::npos; };
+  const auto shares = [&] { return nodes.run_cli(1, {"--status"}).output.contains("one for all partitions"); };
   CAF_CHECK(eventually(milliseconds(60'000), shares, milliseconds(200)));
   serves();
 
@@ -265,20 +265,20 @@ void check_released_client(int level) {
   for (int i = 0; i < 40; ++i) {
     const auto n = std::to_string(i);
     for (const auto& line : {"r0 v" + n + ' ', "r0 e" + n + ' ', "r0 b" + n + "/k w" + n + '\n'})
-      CAF_CHECK(read.output.find(line) != std::string::npos);
+      CAF_CHECK(read.output.contains(line));
   }
-  CAF_CHECK(ask("scan by prefix key-\n").output.find("40 keys") != std::string::npos);
+  CAF_CHECK(ask("scan by prefix key-\n").output.contains("40 keys"));
   CAF_CHECK(ask("begin\nset key-1 \"in both\"\nset key-2 \"in both\"\ncommit\n").status == 0);
-  CAF_CHECK(ask("get key-2\n").output.find("r1 in both") != std::string::npos);
+  CAF_CHECK(ask("get key-2\n").output.contains("r1 in both"));
   // Today's clients see the same keys, each once.
-  CAF_CHECK(nodes.run_cli(2, {}, "scan by prefix key-\n").output.find("40 keys") != std::string::npos);
+  CAF_CHECK(nodes.run_cli(2, {}, "scan by prefix key-\n").output.contains("40 keys"));
   // Many at a time, over several connections: data about a partition is applied to that partition.
   for (const std::string workload : {"mixed", "eset", "cas", "transfer"}) {
     const auto loaded =
         run({old + "/kahuna-bench", "-c", nodes.endpoints().front(), "--workload", workload, "--concurrency", "32",
              "--duration", "1", "--warmup", "0", "--key-space", "200", "--connections", "2", "--format", "json"});
     CAF_CHECK_EQUAL(loaded.status, 0);
-    CAF_CHECK(loaded.output.find("\"errors\":{}") != std::string::npos);
+    CAF_CHECK(loaded.output.contains("\"errors\":{}"));
     CAF_MESSAGE(workload << ": " << loaded.output);
   }
 }
@@ -389,6 +389,6 @@ CAF_TEST(a watch is told when keys of an older release expire) {
   replace_program(nodes, 1, "");
   CAF_REQUIRE(reaches_level(nodes, 1, kahuna::format_level_max));
   const auto watched = nodes.run_cli(1, {}, "watch by bucket before state for 16s\n");
-  CAF_CHECK(watched.output.find("is before/k 1") != std::string::npos);
-  CAF_CHECK(watched.output.find("expired before/k") != std::string::npos);
+  CAF_CHECK(watched.output.contains("is before/k 1"));
+  CAF_CHECK(watched.output.contains("expired before/k"));
 }

@@ -81,11 +81,11 @@ CAF_TEST(replacing a follower changes no term and aborts no transaction) {
   CAF_REQUIRE_EQUAL(told.status, 0);
   // The new node is to join through a member that stays.
   CAF_CHECK(told.output.find("--join " + nodes.endpoint(std::min(leader, staying))) != std::string::npos);
-  CAF_CHECK(told.output.find(" --election-timeout 3s") != std::string::npos);
+  CAF_CHECK(told.output.contains(" --election-timeout 3s"));
   nodes.start(added);
   CAF_REQUIRE(nodes.wait_for_end(replaced, timeout).has_value());
   const auto farewell = "127.0.0.1 is " + nodes.node_name(replaced) + ", which was removed\"";
-  const auto is_named = [&] { return (nodes.log(leader) + nodes.log(staying)).find(farewell) != std::string::npos; };
+  const auto is_named = [&] { return (nodes.log(leader) + nodes.log(staying)).contains(farewell); };
   CAF_CHECK(is_named() || (nodes.log(leader) + nodes.log(staying)).find("no member any more") == std::string::npos);
   CAF_CHECK(open->commit().has_value());
   CAF_CHECK(terms_of(nodes, leader) == terms);

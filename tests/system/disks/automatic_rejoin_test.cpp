@@ -151,7 +151,7 @@ CAF_TEST(a node whose data does not open rejoins by itself) {
   for (const auto& part :
        {"kahuna-node: " + nodes.data_directory(victim).string() + "/data: Corruption: ", "replaced less than an hour before"s,
         "check or replace the disk, then start the node with an empty directory and --rejoin"s})
-    CAF_CHECK(last.find(part) != std::string::npos);
+    CAF_CHECK(last.contains(part));
 }
 
 CAF_TEST(a node with damaged data does not rejoin while the others need it) {

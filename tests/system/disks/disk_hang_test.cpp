@@ -121,7 +121,7 @@ CAF_TEST(others lead while the disk of a leader hangs and it takes part again wh
   const auto metrics = read_metrics(nodes.http_port(victim));
   CAF_CHECK_EQUAL(metrics.sum("kahuna_disk_hanging"), 1.0);
   CAF_CHECK_GREATER(metrics.sum("kahuna_disk_wait_seconds"), 0.9);
-  CAF_CHECK(eventually(timeout, [&] { return nodes.log(victim).find("disk hangs") != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return nodes.log(victim).contains("disk hangs"); }));
   const auto says_status = [&] {
     const auto said = nodes.run_cli(other, {"--status"}).output;
     return said.find(nodes.node_name(victim) + ": the disk hangs") != std::string::npos;
@@ -137,7 +137,7 @@ CAF_TEST(others lead while the disk of a leader hangs and it takes part again wh
   CAF_CHECK(eventually(timeout, [&] { return nodes.is_ready(victim); }));
   CAF_CHECK(
       eventually(timeout, [&] { return read_metrics(nodes.http_port(victim)).sum("kahuna_disk_hanging") == 0; }, interval));
-  CAF_CHECK(eventually(timeout, [&] { return nodes.log(victim).find("disk answers again") != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return nodes.log(victim).contains("disk answers again"); }));
   CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, timeout).value_or(""), "");
   // Without another node a majority needs this one.
   nodes.kill(other);
@@ -153,7 +153,7 @@ CAF_TEST(the leaders stay when all disks stall together and theirs recovers a li
 
   c.hang_all();
   write_until_it_waits(nodes, leader, impatient);
-  CAF_REQUIRE(eventually(timeout, [&] { return nodes.log(leader).find("disk hangs") != std::string::npos; }));
+  CAF_REQUIRE(eventually(timeout, [&] { return nodes.log(leader).contains("disk hangs"); }));
   c.hang(leader);
   std::this_thread::sleep_for(milliseconds(700));
   c.answer();
@@ -166,7 +166,7 @@ CAF_TEST(the leaders stay when all disks stall together and theirs recovers a li
 CAF_TEST(heartbeats go on while the storage engines block writes) {
   hanging_cluster c(3, {"--memory", "256MiB"});
   auto& nodes = c.nodes;
-  const auto is_blocked = [&](int node) { return nodes.log(node).find("disk hangs") != std::string::npos; };
+  const auto is_blocked = [&](int node) { return nodes.log(node).contains("disk hangs"); };
   const auto count_silences = [&] {
     const auto logs = nodes.log(1) + nodes.log(2) + nodes.log(3);
     const std::string words = "connection is silent";

@@ -69,7 +69,7 @@ CAF_TEST(a node that is not ready names the nodes that it waits for) {
   CAF_CHECK(eventually(timeout, [&] { return (last = said()) == expected; }));
   CAF_CHECK_EQUAL(last, expected);
   CAF_CHECK(eventually(timeout, [&] {
-    return nodes.log(1).find("not ready reason=\"a partition hosted here has no leader; waits for n2 (") != std::string::npos;
+    return nodes.log(1).contains("not ready reason=\"a partition hosted here has no leader; waits for n2 (");
   }));
   nodes.start(2);
   CAF_CHECK(eventually(timeout, [&] { return said() == "200 ready\n"; }));

@@ -60,7 +60,7 @@ class unreliable_node {
   bool has_found_damage() const {
     const auto metrics = http_get(nodes.http_port(1), "/metrics", reading_patience);
     CAF_REQUIRE(metrics.has_value());
-    return metrics->body.find("\nkahuna_data_damaged 0") == std::string::npos;
+    return !metrics->body.contains("\nkahuna_data_damaged 0");
   }
 
   const std::string value = std::string(512 << 10, 'v');
@@ -97,7 +97,7 @@ CAF_TEST(a node that stays short of memory exits and keeps its data) {
   const auto ended = node.nodes.wait_for_end(1, reading_patience);
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 3);
-  CAF_CHECK(node.nodes.log(1).find("can't be read: Cannot allocate memory") != std::string::npos);
+  CAF_CHECK(node.nodes.log(1).contains("can't be read: Cannot allocate memory"));
   node.nodes.start_all_and_wait();
   CAF_CHECK_EQUAL(node.read_all(), "intact");
 }

@@ -144,7 +144,7 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
                           << offset);
     }
     if (nodes.log(1).find("partition out of service", log_bytes) != std::string::npos && nodes.is_running(1)) {
-      const auto is_impaired = [&] { return nodes.run_cli(1, {"status"}).output.find("impaired") != std::string::npos; };
+      const auto is_impaired = [&] { return nodes.run_cli(1, {"status"}).output.contains("impaired"); };
       if (!eventually(patience, [&] { return !nodes.is_running(1) || is_impaired(); }, milliseconds(100)))
         CAF_ERROR("seed " << seed << ": status hides a partition that is out of service");
       ++outcomes["status reported a partition out of service"];

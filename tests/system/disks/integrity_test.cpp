@@ -48,7 +48,7 @@ struct checked_cluster : cluster {
       const auto table = entry.path().extension() == ".sst" ? read_file(entry.path().string()) : "";
       const auto at = table.find(marked_value);
       // The index has a copy of the value, in a block that the node may read when it starts.
-      if (at == std::string::npos || table.find("nameindex") != std::string::npos) continue;
+      if (at == std::string::npos || table.contains("nameindex")) continue;
       std::fstream file(entry.path(), std::ios::in | std::ios::out | std::ios::binary);
       file.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(marked_value.front() ^ 1));
       return;
@@ -73,7 +73,7 @@ struct checked_cluster : cluster {
   }
 
   bool comes_to_log(const std::string& text) {
-    const auto is_logged = [&] { return log(follower).find(text) != std::string::npos; };
+    const auto is_logged = [&] { return log(follower).contains(text); };
     eventually(patience, [&] { return is_logged() || !is_running(follower); }, interval);
     return is_logged();
   }
@@ -82,7 +82,7 @@ struct checked_cluster : cluster {
 };
 
 bool says(const run_result& ran, const std::string& text) {
-  if ((ran.output + ran.error).find(text) != std::string::npos) return true;
+  if ((ran.output + ran.error).contains(text)) return true;
   CAF_MESSAGE(ran.output << ran.error);
   return false;
 }

@@ -144,7 +144,7 @@ class powered_cluster {
       bool is_ready = false;
       eventually(timeout, [&] { return !nodes_.is_running(node) || (is_ready = nodes_.is_ready(node)); }, milliseconds(20));
       const auto log = nodes_.log(node);
-      if (!is_ready || log.find("rejoining") != std::string::npos)
+      if (!is_ready || log.contains("rejoining"))
         return nodes_.node_name(node) + " has not started with its data:\n" +
                log.substr(log.size() - std::min<std::size_t>(log.size(), 2'000));
     }

@@ -99,11 +99,11 @@ CAF_TEST(history gives way when a lost node and a full disk refuse writes) {
 
   const auto is_refused = [&] {
     const auto written = user.set(set_of("config/limit", "10"));
-    return !written && written.error().message.find("a node is down and the disk of another is full") != std::string::npos;
+    return !written && written.error().message.contains("a node is down and the disk of another is full");
   };
   CAF_REQUIRE(eventually(patience, is_refused, milliseconds(500)));
   const auto says_so = [&] {
-    return nodes.run_cli(2, {"status"}).output.find("the disk of n1 is full and n3 does not answer") != std::string::npos;
+    return nodes.run_cli(2, {"status"}).output.contains("the disk of n1 is full and n3 does not answer");
   };
   CAF_CHECK(eventually(patience, says_so, milliseconds(500)));
   std::filesystem::remove(other_file);

@@ -342,7 +342,7 @@ CAF_TEST(a lock is granted in the order of the claims) {
   const auto busy = kahuna.lock("turn");
   CAF_REQUIRE(!busy.has_value());
   CAF_CHECK(busy.error().code == errc::aborted);
-  CAF_CHECK(busy.error().message.find("first") != std::string::npos);
+  CAF_CHECK(busy.error().message.contains("first"));
 
   constexpr int waiting = 6;
   std::mutex mutex;
@@ -531,7 +531,7 @@ CAF_TEST(an observer reports a missing leader once and continues) {
   CAF_CHECK_EQUAL(read_file(output), "");
   nodes.start_all_and_wait();
   CAF_CHECK(eventually(wait_max, [&] { return told("-- the watch continues") >= 1; }));
-  CAF_CHECK(eventually(wait_max, [&] { return read_file(output).find("\"free\"") != std::string::npos; }));
+  CAF_CHECK(eventually(wait_max, [&] { return read_file(output).contains("\"free\""); }));
   // A busy machine may interrupt it again: then that is said once more, and its end.
   const auto all = read_file(error);
   const int ends = count(all, "-- the watch continues"), interruptions = count(all, "-- ") - ends;
@@ -696,7 +696,7 @@ CAF_TEST(a command runs under a lock and ends with its own status) {
   const auto second = run(command({"lock", "job"}, "echo runs twice"));
   CAF_CHECK_EQUAL(second.status, 124);
   CAF_CHECK_EQUAL(second.output, "");
-  CAF_CHECK(second.error.find("machine-1") != std::string::npos);
+  CAF_CHECK(second.error.contains("machine-1"));
   // The command gets the signal, and its end frees the lock.
   first.send(SIGTERM);
   const auto ended = first.wait(wait_max);
@@ -735,7 +735,7 @@ CAF_TEST(a lock that is taken away ends its command) {
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 125);
   CAF_CHECK(!beats());
-  CAF_CHECK(read_file(file("error")).find("the lock job was lost") != std::string::npos);
+  CAF_CHECK(read_file(file("error")).contains("the lock job was lost"));
 }
 
 CAF_TEST(a second candidate leads when the first one ends) {
@@ -806,7 +806,7 @@ CAF_TEST(a command at a terminal reads from the keyboard) {
   CAF_CHECK(shell.shows("shell> "));
   // The shell waits only for its own child. Until cat has stopped too, it could take the next line.
   const auto state = "/proc/" + lines_of(read_file(id_file)).at(0) + "/stat";
-  CAF_CHECK(eventually(wait_max, [&] { return read_file(state).find(") T ") != std::string::npos; }));
+  CAF_CHECK(eventually(wait_max, [&] { return read_file(state).contains(") T "); }));
   shell.type("fg\r");
   CAF_CHECK(shell.shows("exec cat'\r\n"));
   shell.type("again\r");

@@ -153,7 +153,7 @@ CAF_TEST(a reader of one prefix does not keep the history of another rule) {
   ask("set config/inner/limit old");
   const std::string moment = ask("set sessions/ann old")["modified"];
   // The partition knows the rules once it counts the bytes under them.
-  const auto is_counted = [&] { return ask("status")["history_usage"].dump().find("sessions/") != std::string::npos; };
+  const auto is_counted = [&] { return ask("status")["history_usage"].dump().contains("sessions/"); };
   CAF_REQUIRE(eventually(timeout, is_counted, milliseconds(200)));
   CAF_REQUIRE_EQUAL(ask("scan by prefix config/ as of " + moment)["items"].size(), 1u);
   for (const std::string read : {"get config/limit", "exists config/limit", "scan by prefix conf", "undo by prefix config/"})

@@ -46,7 +46,7 @@ struct lone_node {
       command.push_back(word);
     const auto log_file = directory.path() / "node.log";
     running.emplace(command, process_files{{}, log_file, log_file});
-    CAF_REQUIRE(eventually(timeout, [&] { return log().find(" ready on ") != std::string::npos || !running->is_running(); }));
+    CAF_REQUIRE(eventually(timeout, [&] { return log().contains(" ready on ") || !running->is_running(); }));
     CAF_MESSAGE(log());
     CAF_REQUIRE(running->is_running());
   }
@@ -328,7 +328,7 @@ CAF_TEST(a node listens on every address of its name and says so) {
     CAF_MESSAGE(host << ": " << answer.output << answer.error);
     CAF_CHECK_EQUAL(answer.status, 0);
   }
-  CAF_CHECK(node.log().find("127.0.0.2:" + port + ",127.0.0.1:" + port) != std::string::npos);
+  CAF_CHECK(node.log().contains("127.0.0.2:" + port + ",127.0.0.1:" + port));
 }
 
 CAF_TEST(a node that can not listen says why) {
@@ -340,7 +340,7 @@ CAF_TEST(a node that can not listen says why) {
     CAF_CHECK_EQUAL(refused.status, 2);
     return refused.error;
   };
-  CAF_CHECK(refusal("nowhere.test:" + std::to_string(free_port())).find("does not resolve to an address") != std::string::npos);
+  CAF_CHECK(refusal("nowhere.test:" + std::to_string(free_port())).contains("does not resolve to an address"));
   // Clients that use the other address would reach a foreign program.
   const int port = free_port();
   const deaf_port taken("127.0.0.1", port);
@@ -358,7 +358,7 @@ CAF_TEST(three nodes that start together log no warnings) {
   const std::array logs{nodes.log(1), nodes.log(2), nodes.log(3)};
   // These warnings are right once the start has taken as long as the node waits before it gives them.
   const auto is_right = [took = elapsed_ms(began, steady_clock::now())](const std::string& line) {
-    const auto has = [&](const char* words) { return line.find(words) != std::string::npos; };
+    const auto has = [&](const char* words) { return line.contains(words); };
     return (took > 1'000 && has("disk hangs")) || (took > 2'000 && has("connection is silent")) ||
            (took > 3'000 && has("not ready"));
   };
@@ -366,7 +366,7 @@ CAF_TEST(three nodes that start together log no warnings) {
     std::istringstream log(text);
     std::string warnings;
     for (std::string line; std::getline(log, line);)
-      if (line.find("warn") != std::string::npos && !is_right(line)) warnings += line + '\n';
+      if (line.contains("warn") && !is_right(line)) warnings += line + '\n';
     CAF_CHECK_EQUAL(warnings, "");
   }
 }
@@ -377,6 +377,5 @@ CAF_TEST(a port that serves only the status says how to get the console) {
   const auto answer = http_get(nodes.http_port(1), "/", milliseconds(10'000));
   CAF_REQUIRE(answer.has_value());
   CAF_CHECK_EQUAL(answer->status, 404);
-  for (const auto* advice : {"--http-serves all", "kahuna-cli console"})
-    CAF_CHECK(answer->body.find(advice) != std::string::npos);
+  for (const auto* advice : {"--http-serves all", "kahuna-cli console"}) CAF_CHECK(answer->body.contains(advice));
 }

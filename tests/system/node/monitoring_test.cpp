@@ -70,6 +70,6 @@ CAF_TEST(a node starts with a doubtful time and warns about it) {
   cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "6M"}});
   nodes.start_all_and_wait();
   const std::string warning = "--history-max-age: '6M' is taken as minutes";
-  CAF_CHECK(nodes.log(1).find(warning) != std::string::npos);
-  CAF_CHECK(nodes.run_cli(1, {"status"}).output.find(warning) != std::string::npos);
+  CAF_CHECK(nodes.log(1).contains(warning));
+  CAF_CHECK(nodes.run_cli(1, {"status"}).output.contains(warning));
 }

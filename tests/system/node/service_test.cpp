@@ -56,7 +56,7 @@ class notify_socket {
     return notices_;
   }
   bool hears(const std::string& text) {
-    return eventually(milliseconds(60'000), [&] { return notices().find(text) != std::string::npos; });
+    return eventually(milliseconds(60'000), [&] { return notices().contains(text); });
   }
 
  private:
@@ -118,7 +118,7 @@ CAF_TEST(a node whose program was upgraded asks to be restarted) {
   std::filesystem::permissions(unpacked, std::filesystem::perms::owner_all);
   std::filesystem::rename(unpacked, program);
   const auto advice = "n1: restart for 9" + version.substr(1);
-  const auto is_advised = [&] { return nodes.run_cli(1, {"status"}).output.find(advice) != std::string::npos; };
+  const auto is_advised = [&] { return nodes.run_cli(1, {"status"}).output.contains(advice); };
   CAF_CHECK(eventually(milliseconds(60'000), is_advised, milliseconds(200)));
 
   CAF_REQUIRE(nodes.stop(1).has_value());

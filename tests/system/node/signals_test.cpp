@@ -62,7 +62,7 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   const auto broken = nodes.wait_for_end(1, timeout);
   CAF_REQUIRE(broken.has_value());
   CAF_CHECK_EQUAL(broken->status, 3);
-  CAF_CHECK(nodes.log(1).find("check failed") != std::string::npos);
+  CAF_CHECK(nodes.log(1).contains("check failed"));
 }
 
 CAF_TEST(Ctrl Z suspends a shell only if another shell can resume it) {

@@ -144,7 +144,7 @@ CAF_TEST(a quiet watch outlasts a compaction and the loss of its leader) {
     return output;
   };
   const auto shows = [](const std::filesystem::path& output, const std::string& text) {
-    return eventually(milliseconds(30'000), [&] { return read_file(output).find(text) != std::string::npos; });
+    return eventually(milliseconds(30'000), [&] { return read_file(output).contains(text); });
   };
   const auto from_now = watch(0), from_before = watch(first);
   CAF_REQUIRE(shows(from_now, "\"created\":true") && shows(from_before, base64("first")));
@@ -169,7 +169,7 @@ CAF_TEST(every node answers by JSON and a lease ends with its keys) {
       eventually(milliseconds(30'000), [&] { return post(1, "lease/grant", R"({"TTL":"10","ID":"7"})").status == 200; }));
   CAF_CHECK_EQUAL(post(2, "kv/put", "{" + key + ",\"value\":\"" + base64("1") + "\",\"lease\":\"7\"}").status, 200);
   const auto read = post(3, "kv/range", "{" + key + "}").body;
-  CAF_CHECK(read.find("\"value\":\"MQ==\",\"lease\":\"7\"}],\"count\":\"1\"}") != std::string::npos);
+  CAF_CHECK(read.contains("\"value\":\"MQ==\",\"lease\":\"7\"}],\"count\":\"1\"}"));
   CAF_CHECK_EQUAL(post(3, "kv/put", "{}").body,
                   R"({"error":"etcdserver: key is not provided","message":"etcdserver: key is not provided","code":3})");
   CAF_CHECK(post(2, "cluster/member/list", "{}").body.find(R"("clientURLs":["http://)") != std::string::npos);
@@ -195,8 +195,8 @@ CAF_TEST(every node answers by JSON and a lease ends with its keys) {
   CAF_CHECK(changes.find(R"("key":"e/k","value":"x")") < changes.find(R"("key":"e/k","value":"y")"));
   CAF_CHECK(changes.ends_with("{\"status\":\"finished\",\"count\":2}\n"));
   const auto watched = shell({"etcd", "watch", "by", "bucket", "e", "from", "1", "latest", "limit", "1"}).output;
-  CAF_CHECK(watched.find(" set e/k y\n") != std::string::npos);
-  CAF_CHECK(ask("'h/v1/history/e/k?etcd&limit=1'").body.find(R"("value":"y")") != std::string::npos);
+  CAF_CHECK(watched.contains(" set e/k y\n"));
+  CAF_CHECK(ask("'h/v1/history/e/k?etcd&limit=1'").body.contains(R"("value":"y")"));
 
   const auto is_gone = [&] { return post(1, "kv/range", "{" + key + "}").body.find("count") == std::string::npos; };
   CAF_CHECK(eventually(milliseconds(40'000), is_gone, milliseconds(100)));

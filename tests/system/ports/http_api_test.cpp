@@ -91,7 +91,7 @@ struct one_node {
     // miss writes.
     CAF_REQUIRE(eventually(milliseconds(20'000), [&] {
       caller->curl("-X PUT -d 1 h/v1/keys/app/first");
-      return caller->curl("h/v1/history/app/first?limit=1").body.find("\"count\":1") != std::string::npos;
+      return caller->curl("h/v1/history/app/first?limit=1").body.contains("\"count\":1");
     }));
     caller->curl("-X DELETE h/v1/keys/app/first");
   }
@@ -185,7 +185,7 @@ CAF_TEST(conditional requests and header fields work as in HTTP) {
   CAF_CHECK_EQUAL(caller->curl("-X PUT -d a -H 'If-Match: *' h/v1/keys/k").status, 412);
   const auto set = caller->curl("-X PUT -d a -H 'If-None-Match: *' h/v1/keys/k?ex=1h");
   CAF_CHECK_EQUAL(set.status, 200);
-  CAF_CHECK(set.body.find("\"remaining_ms\":3600000") != std::string::npos);
+  CAF_CHECK(set.body.contains("\"remaining_ms\":3600000"));
   CAF_CHECK_EQUAL(set.head.find("ETag").value_or(""), "\"0\"");
   CAF_CHECK_EQUAL(caller->curl("-X PUT -d a -H 'If-None-Match: *' h/v1/keys/k").status, 412);
   CAF_CHECK_EQUAL(caller->curl("-H 'If-None-Match: \"7\", W/\"0\"' h/v1/keys/k").status, 304);
@@ -281,7 +281,7 @@ CAF_TEST(a transaction can continue in the next request) {
 CAF_TEST(a watch continues from its position without a gap) {
   const auto stream = caller->begin(web_caller::request_of("'h/v1/watch?bucket=w&lock=w/l&state'"));
   const auto has = [&](const std::string& text) {
-    return caller->run_until([&] { return stream->body.find(text) != std::string::npos; }, *stream, milliseconds(15'000));
+    return caller->run_until([&] { return stream->body.contains(text); }, *stream, milliseconds(15'000));
   };
   CAF_CHECK(has("\"current\""));
   caller->curl("-X PUT -d 1 h/v1/keys/w/a");
@@ -296,13 +296,13 @@ CAF_TEST(a watch continues from its position without a gap) {
   caller->curl("-X PUT -d 2 h/v1/keys/w/b");
   const auto more = caller->curl("'h/v1/watch?bucket=w&lock=w/l&limit=1&from=" + position + "'");
   CAF_MESSAGE(position << ' ' << more.body);
-  CAF_CHECK(more.body.find("\"key\":\"w/b\"") != std::string::npos);
+  CAF_CHECK(more.body.contains("\"key\":\"w/b\""));
   CAF_CHECK(more.body.ends_with("{\"status\":\"finished\",\"count\":1}\n"));
   CAF_CHECK_EQUAL(caller->curl("h/v1/watch").status, 400);
   // On a busy machine the state may come after the end of the first watch.
   CAF_CHECK(eventually(milliseconds(15'000), [&] {
     const auto events = caller->curl("-H 'Accept: text/event-stream' 'h/v1/watch?key=w/a&state&for=100ms'");
-    return events.body.find("data: {\"status\":\"is\",\"key\":\"w/a\"") != std::string::npos;
+    return events.body.contains("data: {\"status\":\"is\",\"key\":\"w/a\"");
   }));
 }
 
@@ -353,7 +353,7 @@ CAF_TEST(locks and sessions are listed) {
   CAF_CHECK_EQUAL(open.dump().find(session.substr(0, 16)), std::string::npos);
   const auto told = nodes.run_cli(1, {"locks", "jobs/"}).output;
   CAF_CHECK(told.find("jobs/a held " + held["token"].get<std::string>() + " ann\n") != std::string::npos);
-  CAF_CHECK(nodes.run_cli(1, {"sessions", "services/"}).output.find(" key services/a\n") != std::string::npos);
+  CAF_CHECK(nodes.run_cli(1, {"sessions", "services/"}).output.contains(" key services/a\n"));
   curl(port, "-X DELETE h/v1/sessions/" + session);
 }
 
@@ -429,7 +429,7 @@ CAF_TEST(a node that stops ends its watches and claims) {
   std::string told;
   CAF_CHECK(eventually(milliseconds(20'000), [&] {
     told += watch.receive_next(milliseconds(100)).value_or("");
-    return told.find("\"current\"") != std::string::npos;
+    return told.contains("\"current\"");
   }));
   auto claim = ask("PUT /v1/locks/stop?ex=1h&wait=40s");
   CAF_CHECK(eventually(milliseconds(30'000), [&] { return object("h/v1/locks?prefix=stop")["items"][0]["waiting"] == 1; }));
@@ -439,7 +439,7 @@ CAF_TEST(a node that stops ends its watches and claims) {
   CAF_MESSAGE("stopped within " << elapsed_ms(began, steady_clock::now()) << " ms");
   CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), time_limit_ms(15'000));
   told = watch.receive_all(milliseconds(1'000));
-  CAF_CHECK(told.find("\"position\"") != std::string::npos);
+  CAF_CHECK(told.contains("\"position\""));
   CAF_CHECK(told.ends_with("0\r\n\r\n"));  // a whole answer
   CAF_CHECK(claim.receive_all(milliseconds(1'000)).starts_with("HTTP/1.1 503 "));
 }
@@ -449,12 +449,12 @@ CAF_TEST(the console is served by kahuna-cli for one user) {
   const auto said = nodes.directory() / "console";
   std::signal(SIGINT, SIG_DFL);  // it is ignored if a script has put this test into the background
   process serving({cli_program(), "--connect", nodes.endpoint(1), "console", std::to_string(port)}, {{}, said, {}});
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return read_file(said).find("Ctrl-C") != std::string::npos; }));
+  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return read_file(said).contains("Ctrl-C"); }));
   const auto text = read_file(said);
   const auto begin = "the console is at http://127.0.0.1:" + std::to_string(port) + "/#key=";
   CAF_REQUIRE(text.starts_with(begin));
   const auto key = text.substr(begin.size(), 32);
-  CAF_CHECK(curl(port, "h/").body.find("<title>Kahuna</title>") != std::string::npos);
+  CAF_CHECK(curl(port, "h/").body.contains("<title>Kahuna</title>"));
   CAF_CHECK_EQUAL(curl(port, "h/v1/keys").status, 401);
   CAF_CHECK_EQUAL(curl(port, "-H 'Authorization: Bearer " + std::string(32, '0') + "' h/v1/keys").status, 401);
   const auto with_key = "-H 'Authorization: Bearer " + key + "' ";
@@ -521,7 +521,7 @@ CAF_TEST(on a secured cluster users can do only what was granted) {
   CAF_CHECK_EQUAL(ask(3, bearer + "h/v1/status").status, 403);
   // etcd's clients repeat a request 100 times if their token is said to be invalid, so only one that was sent is.
   const std::string range = "-d '{\"key\":\"YQ==\"}' h/v3/kv/range";
-  CAF_CHECK(ask(1, range).body.find("\"etcdserver: user name is empty\",\"code\":3}") != std::string::npos);
+  CAF_CHECK(ask(1, range).body.contains("\"etcdserver: user name is empty\",\"code\":3}"));
   CAF_CHECK(ask(1, "-H 'Authorization: xxx' " + range).body.find("\"etcdserver: invalid auth token\",\"code\":16}") !=
             std::string::npos);
   CAF_CHECK(ask(1, "-d '{\"name\":\"ann\",\"password\":\"another password\"}' h/v3/auth/authenticate")
@@ -531,8 +531,8 @@ CAF_TEST(on a secured cluster users can do only what was granted) {
   const std::string set = "-d '{\"key\":\"app/o\",\"value\":\"MQ==\",\"durability\":1}' h/v1/kv/try-set";
   const std::string other = "-d '{\"key\":\"other/o\",\"value\":\"MQ==\",\"durability\":1}' h/v1/kv/try-set";
   CAF_CHECK_EQUAL(ask(1, "-H 'Authorization: Bearer xxx' " + set).status, 401);
-  CAF_CHECK(ask(1, bearer + set).body.find("\"type\":0,") != std::string::npos);
-  CAF_CHECK(ask(1, bearer + other).body.find("\"type\":99,") != std::string::npos);
+  CAF_CHECK(ask(1, bearer + set).body.contains("\"type\":0,"));
+  CAF_CHECK(ask(1, bearer + other).body.contains("\"type\":99,"));
   CAF_CHECK_EQUAL(ask(3, bearer + "-d whoami h/v1/command").status, 200);
   const auto basic = "-H 'Authorization: Basic " + kahuna::json::to_base64("ann:" + password) + "' ";
   CAF_CHECK_EQUAL(ask(2, basic + "h/v1/keys/app/k").status, 200);

@@ -315,7 +315,7 @@ CAF_TEST(on loopback a secured node accepts clear text and checks logins) {
   CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"user", "disable", "prometheus"}).status, 0);
   CAF_CHECK(get_as(port, "/metrics", login).starts_with("HTTP/1.1 401 "));
   // The audit, here in the event log, names the client, and no secret.
-  CAF_CHECK(eventually(timeout, [&] { return nodes.log(1).find("audit refusal") != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return nodes.log(1).contains("audit refusal"); }));
   nodes.kill_all();
   for (const auto& file : files_with(nodes.directory(), {secret})) CAF_ERROR("the secret is in " << file);
 }

@@ -94,7 +94,7 @@ CAF_TEST_FIXTURE_SCOPE(http_rules_tests, single_node)
 CAF_TEST(the rules of HTTP are kept) {
   ask("-X PUT -d hello h/v1/keys/a");
   const auto head = exchange("HEAD /v1/keys/a HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  CAF_CHECK(head.starts_with("HTTP/1.1 200") && head.find("Content-Length") == std::string::npos);
+  CAF_CHECK(head.starts_with("HTTP/1.1 200") && !head.contains("Content-Length"));
   CAF_CHECK(exchange("GET http://localhost/v1/keys/a HTTP/1.1\r\nHost: other.example\r\n\r\n").starts_with("HTTP/1.1 200"));
   CAF_CHECK(exchange("GET http://other.example/v1/keys/a HTTP/1.1\r\nHost: localhost\r\n\r\n").starts_with("HTTP/1.1 421"));
   CAF_CHECK(exchange("GET /v1/keys/a HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 400"));

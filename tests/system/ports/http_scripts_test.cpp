@@ -134,7 +134,7 @@ CAF_TEST(a transaction gets the same answer in one step as in several) {
     post("/v1/transaction", {{"transaction", open.at("transaction")}, {"rollback", true}});
     const auto whole = transact(operations);
     CAF_CHECK_EQUAL(without_stamps(whole).at("results").dump(), without_stamps(open).at("results").dump());
-    const bool is_refused = operations.find("\"set\"") != std::string::npos;
+    const bool is_refused = operations.contains("\"set\"");
     CAF_CHECK_EQUAL(whole.value("http", 0), is_refused ? 412 : 200);
     if (!is_refused) continue;
     CAF_CHECK_EQUAL(whole.value("refused", 0), 1);
@@ -170,7 +170,7 @@ CAF_TEST(commands run scripts but read no files) {
   std::ofstream(file) << "SET k 'from the file'";
   const auto refused = command({"run", file});
   CAF_CHECK_EQUAL(refused.status, 400);
-  CAF_CHECK(refused.body.find("only kahuna-cli reads files") != std::string::npos);
+  CAF_CHECK(refused.body.contains("only kahuna-cli reads files"));
   CAF_CHECK_EQUAL(command({"eval", "IF false THEN SET k 1 END"}, "?read_only").status, 403);
   CAF_CHECK_EQUAL(command({"atomic", "get k", "set k 1"}, "?read_only").status, 403);
   CAF_CHECK_EQUAL(command({"atomic", "get k", "exists k"}, "?read_only").status, 200);

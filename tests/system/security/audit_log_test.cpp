@@ -22,7 +22,7 @@ CAF_TEST(the audit log has writes whose client disconnected before they were don
   auto reader = connect_or_fail(nodes.endpoints(), milliseconds(5000));
   for (std::uint64_t writer = 1; writer <= writers; ++writer) {
     const auto key = key_of(writer);
-    const auto is_noted = [&] { return nodes.log(1).find(key) != std::string::npos; };
+    const auto is_noted = [&] { return nodes.log(1).contains(key); };
     const auto is_there = [&] {
       const auto found = reader.get(get_of(key));
       return found && found->is_found;
@@ -50,7 +50,7 @@ CAF_TEST(the audit log marks a write whose outcome is unknown) {
     return log.substr(begin, log.find('\n', at) - begin);
   };
   CAF_CHECK(eventually(milliseconds(30'000), [&] { return !line().empty(); }));
-  CAF_CHECK(line().find("outcome unknown") != std::string::npos);
+  CAF_CHECK(line().contains("outcome unknown"));
   nodes.resume(2);
   nodes.resume(3);
 }

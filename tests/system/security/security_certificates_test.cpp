@@ -29,7 +29,7 @@ namespace {
 
 constexpr milliseconds timeout(30'000);
 
-bool has(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
+bool has(const std::string& text, std::string_view part) { return text.contains(part); }
 
 // Sends a hello with this certificate, which our own clients would check first.
 run_result dial_with_openssl(const std::string& endpoint, const std::string& certs, std::vector<std::string> further = {},
@@ -181,7 +181,7 @@ CAF_TEST(only valid certificates of the cluster are accepted) {
   CAF_CHECK(half.is_closed_within(time_limit(milliseconds(8000))));
   CAF_CHECK(silent.is_closed_within(time_limit(milliseconds(8000))));
   // The limit on a handshake has closed them all, and not one of the limits of 30 s.
-  const auto has_logged = [&](const char* words) { return nodes.log(1).find(words) != std::string::npos; };
+  const auto has_logged = [&](const char* words) { return nodes.log(1).contains(words); };
   CAF_CHECK(eventually(timeout, [&] { return has_logged("no hello in time"); }));
   CAF_CHECK(!has_logged("reason=silence") && !has_logged("a frame took too long"));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--status"}).status, 0);

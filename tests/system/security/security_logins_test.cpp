@@ -22,14 +22,14 @@ constexpr milliseconds timeout(60'000);
 
 void check_in_no_log(const cluster& nodes, const std::string& text) {
   for (int node = 1; node <= nodes.size(); ++node)
-    if (nodes.log(node).find(text) != std::string::npos) CAF_ERROR("the log of " << nodes.node_name(node) << " has " << text);
+    if (nodes.log(node).contains(text)) CAF_ERROR("the log of " << nodes.node_name(node) << " has " << text);
 }
 
 bool is_refusal_audited(const cluster& nodes, const std::string& who) {
   for (int node = 1; node <= nodes.size(); ++node) {
     std::istringstream lines(nodes.log(node));
     for (std::string line; std::getline(lines, line);)
-      if (line.find("audit refusal") != std::string::npos && line.find(who) != std::string::npos) return true;
+      if (line.contains("audit refusal") && line.contains(who)) return true;
   }
   return false;
 }
@@ -55,8 +55,7 @@ CAF_TEST(users log in by password or secret until these are revoked and no file 
   CAF_REQUIRE(!denied.has_value());
   CAF_MESSAGE(denied.error().message);
   CAF_CHECK(denied.error().code == errc::permission_denied);
-  for (const std::string word : {"shop", "u/k", "grant write on"})
-    CAF_CHECK(denied.error().message.find(word) != std::string::npos);
+  for (const std::string word : {"shop", "u/k", "grant write on"}) CAF_CHECK(denied.error().message.contains(word));
 
   // The answer hides whether the user exists.
   const auto wrong = all.log_in("ann", "correct horse batterx"), unknown = all.log_in("noone", password);
@@ -166,7 +165,7 @@ CAF_TEST(a connected user who is disabled is soon refused with the reason) {
   CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), time_limit_ms(5000));  // not at its deadline
   CAF_REQUIRE(!refused.has_value());
   CAF_CHECK(refused.error().code == errc::unauthenticated);
-  CAF_CHECK(refused.error().message.find("user ann is disabled") != std::string::npos);
+  CAF_CHECK(refused.error().message.contains("user ann is disabled"));
 }
 
 // The change ends the connection that requested it.
@@ -184,7 +183,7 @@ CAF_TEST(a change of the own password is answered before the connection ends) {
   const auto refused = client::set_password(bob, "bob", password);
   CAF_REQUIRE(!refused.has_value());
   CAF_CHECK(refused.error().code == errc::permission_denied);
-  CAF_CHECK(refused.error().message.find("an administrator has to set the first password") != std::string::npos);
+  CAF_CHECK(refused.error().message.contains("an administrator has to set the first password"));
 }
 
 CAF_TEST(a watch ends when its password changes and names only that reason) {
@@ -198,11 +197,11 @@ CAF_TEST(a watch ends when its password changes and names only that reason) {
   process watching({"/usr/bin/env", "KAHUNA_PASSWORD=" + password, cli_program(), "--certs", all.ours.folder() / "authority",
                     "--user", "ann", "-c", all.nodes.endpoint(1), "-e", "watch by prefix a/ state"},
                    {{}, said, said});
-  CAF_REQUIRE(eventually(timeout, [&] { return read_file(said).find("a/k") != std::string::npos; }));
+  CAF_REQUIRE(eventually(timeout, [&] { return read_file(said).contains("a/k"); }));
   must(client::set_password(all.admin(), "ann", later));
   CAF_REQUIRE(watching.wait(time_limit(milliseconds(15'000))).has_value());
   const auto text = read_file(said);
   CAF_MESSAGE(text);
-  CAF_CHECK(text.find("the name or the password is wrong") != std::string::npos);
-  CAF_CHECK(text.find("leader") == std::string::npos);
+  CAF_CHECK(text.contains("the name or the password is wrong"));
+  CAF_CHECK(!text.contains("leader"));
 }

@@ -74,7 +74,7 @@ CAF_TEST(a client connects while a thousand others are silent or slow) {
   crawling.join();
   CAF_CHECK_EQUAL(closed, strangers);
   // The limit on a handshake has closed them all, and not one of the limits of 30 s.
-  const auto has_logged = [&](const char* words) { return nodes.log(1).find(words) != std::string::npos; };
+  const auto has_logged = [&](const char* words) { return nodes.log(1).contains(words); };
   CAF_CHECK(eventually(milliseconds(30'000), [&] { return has_logged("no hello in time"); }));
   CAF_CHECK(!has_logged("reason=silence") && !has_logged("a frame took too long"));
   if (!is_sanitized) CAF_CHECK_LESS(resident_bytes(nodes.process_id(1)), resident + 100'000'000);

@@ -40,7 +40,7 @@ void check_refused(const char* who, Ask ask, std::string_view words) {
   if (answer) CAF_FAIL(who << " is let in");
   CAF_MESSAGE(who << ", after " << took << " ms: " << answer.error().message);
   CAF_CHECK(answer.error().code == errc::unauthenticated);
-  CAF_CHECK(answer.error().message.find(words) != std::string::npos);
+  CAF_CHECK(answer.error().message.contains(words));
   CAF_CHECK_LESS(took, soon_ms);
 }
 
@@ -103,7 +103,7 @@ CAF_TEST(an error names the leader that has no certificates yet) {
   const bool is_named = eventually(timeout, [&] {
     nodes.run_cli(2, {"cluster", "transfer-leader", "0", "n2"});
     told = nodes.run_cli(1, {"user", "list"}).error;
-    return told.find("partition 0 is led by n2, which has no certificates yet") != std::string::npos;
+    return told.contains("partition 0 is led by n2, which has no certificates yet");
   });
   if (!is_named) CAF_ERROR("told last: " << told);
 }

@@ -497,7 +497,7 @@ class asker {
     const auto* refused = std::get_if<kahuna::error>(&reply->response);
     if (refused == nullptr) return "yes";
     // invalid_argument: only nodes may send it, or the partition is in another mode.
-    const bool is_of_mode = refused->message.find("while the partition is restoring") != std::string::npos;
+    const bool is_of_mode = refused->message.contains("while the partition is restoring");
     const bool is_no = refused->code == errc::permission_denied || (refused->code == errc::invalid_argument && !is_of_mode);
     return is_no ? "no" : "yes";
   }
@@ -742,7 +742,7 @@ CAF_TEST(a map has the rules of history only for users who may observe) {
     for (bool is_named = false;;) {
       const auto heard = raw.hear(timeout);
       CAF_REQUIRE(heard.has_value());
-      is_named |= heard->body.find(prefix) != std::string::npos;
+      is_named |= heard->body.contains(prefix);
       if (heard->kind == last) return is_named;
     }
   };

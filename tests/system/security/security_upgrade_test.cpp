@@ -66,12 +66,12 @@ void secure_in_three_steps(const std::string& released) {
   for (int node = 1; node <= 3; ++node) {
     // Answered after the node has compared its users.
     CAF_CHECK_EQUAL(nodes.run_cli(node, {"--get", "open-0-0"}).status, 0);
-    CAF_CHECK_EQUAL(nodes.log(node).find(named) != std::string::npos, has_stranger);
+    CAF_CHECK_EQUAL(nodes.log(node).contains(named), has_stranger);
   }
   const auto refused = run({cli_program(), "-c", nodes.endpoint(1), "--get", "open-0-0"});
   CAF_MESSAGE(refused.error);
   CAF_CHECK_NOT_EQUAL(refused.status, 0);
-  CAF_CHECK(refused.error.find("give --certs") != std::string::npos);
+  CAF_CHECK(refused.error.contains("give --certs"));
 }
 
 void check_secured_mixture(int level) {

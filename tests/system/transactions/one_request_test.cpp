@@ -152,7 +152,7 @@ CAF_TEST(random scripts do what a model does) {
 CAF_TEST(a script cannot move the clock ahead) {
   auto db = connect_to(one_log());
   const auto words = run(db, "LET now = current_time() FOR i IN 1..1000 DO GET moved AS OF now + i * 400 END");
-  CAF_CHECK(words.starts_with("failed: ") && words.find("future") != std::string::npos);
+  CAF_CHECK(words.starts_with("failed: ") && words.contains("future"));
 }
 
 CAF_TEST(a repeated script gets its first answer) {
@@ -207,8 +207,7 @@ CAF_TEST(each bound is refused and nothing is written) {
   auto db = connect_to(one_log());
   const auto check = [&](const kv::script_step& script, const std::string& beginning, const std::string& limit) {
     const auto words = words_of(db.run_script(script));
-    if (!words.starts_with(beginning) || words.find(limit) == std::string::npos)
-      CAF_ERROR(words.substr(0, 300) << " lacks " << limit);
+    if (!words.starts_with(beginning) || !words.contains(limit)) CAF_ERROR(words.substr(0, 300) << " lacks " << limit);
   };
   const std::string begin = "BEGIN (timeout=30000, autoCommit=true) SET bounded 1 ";
   const auto doubled = [&](int times) {

@@ -63,7 +63,7 @@ const auto expired_b = [] { return change(kv::change_kind::expired, "e/b", 0, ti
 const auto deleted_a = [] { return change(kv::change_kind::deleted, "e/a", 1, at_ms(400)); };
 const auto state_later = [] { return change(kv::change_kind::present, "e/a", 0, at_ms(600), "three"); };
 
-bool finds(const std::string& verdict, const std::string& wrong) { return verdict.find(wrong) != std::string::npos; }
+bool finds(const std::string& verdict, const std::string& wrong) { return verdict.contains(wrong); }
 
 }  // namespace
 

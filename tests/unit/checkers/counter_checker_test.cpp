@@ -11,7 +11,7 @@ namespace {
 bool finds_in_counter(const counter_history& history, std::int64_t last, const std::string& what) {
   const auto verdict = find_violation(history, last);
   CAF_MESSAGE(verdict.value_or("nothing"));
-  return verdict && verdict->find(what) != std::string::npos;
+  return verdict && verdict->contains(what);
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ struct seen_locks {
   bool finds(const std::string& what) const {
     const auto verdict = checker.check();
     CAF_MESSAGE(verdict);
-    return verdict.find(what) != std::string::npos;
+    return verdict.contains(what);
   }
 };
 

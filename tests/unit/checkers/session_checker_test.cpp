@@ -33,7 +33,7 @@ struct two_sessions {
   bool finds(const std::string& what, bool is_quiet = false) const {
     const auto verdict = checker.check(is_quiet);
     CAF_MESSAGE(verdict);
-    return verdict.find(what) != std::string::npos;
+    return verdict.contains(what);
   }
 };
 

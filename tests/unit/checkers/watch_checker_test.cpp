@@ -68,7 +68,7 @@ std::string verdict_on(watch_answer answer) {
 
 bool finds(const std::string& verdict, const std::string& what) {
   CAF_MESSAGE(verdict);
-  return verdict.find(what) != std::string::npos;
+  return verdict.contains(what);
 }
 
 }  // namespace

@@ -78,13 +78,13 @@ CAF_TEST(a password file is preferred to both) {
   std::ofstream(name) << std::string(password_bytes_max, 'x') << "\r\n";
   CAF_CHECK_EQUAL(text_of(new_password("ann", from)).size(), password_bytes_max);
   std::ofstream(name) << std::string(password_bytes_max + 1, 'x');
-  CAF_CHECK(text_of(new_password("ann", from)).find("has a password of more than") != std::string::npos);
+  CAF_CHECK(text_of(new_password("ann", from)).contains("has a password of more than"));
   std::remove(name);
-  CAF_CHECK(text_of(new_password("ann", from)).find("cannot be read") != std::string::npos);
+  CAF_CHECK(text_of(new_password("ann", from)).contains("cannot be read"));
 }
 
 CAF_TEST(a new password is not read from the input of the commands) {
-  CAF_CHECK(text_of(new_password("ann", {})).find("KAHUNA_NEW_PASSWORD_FILE") != std::string::npos);
+  CAF_CHECK(text_of(new_password("ann", {})).contains("KAHUNA_NEW_PASSWORD_FILE"));
 }
 
 CAF_TEST(a password that is too short is refused) {
@@ -96,5 +96,5 @@ CAF_TEST(a password that is too short is refused) {
   const auto drawn = make_login(order, {});
   CAF_REQUIRE(drawn.has_value());
   CAF_CHECK(!drawn->secret.empty());
-  CAF_CHECK(drawn->checked_by.stored_key.find(drawn->secret) == std::string::npos);
+  CAF_CHECK(!drawn->checked_by.stored_key.contains(drawn->secret));
 }

@@ -197,7 +197,7 @@ CAF_TEST(a lock whose extension is not answered is unlocked and the error names 
   CAF_REQUIRE(answer<kv::relock_request>(error{errc::timeout, "no answer"}));
   CAF_REQUIRE(refusal.has_value());
   CAF_CHECK(refusal->code == errc::timeout);
-  CAF_CHECK(refusal->message.find("token 7 ") != std::string::npos);
+  CAF_CHECK(refusal->message.contains("token 7 "));
   for (int i = 0; i < 3; ++i) {
     CAF_CHECK_EQUAL(only<kv::release_request>().token, timestamp{7});
     CAF_REQUIRE(answer<kv::release_request>(error{errc::unavailable, "no leader"}));

@@ -80,13 +80,13 @@ CAF_TEST(a login needs a user and a password and TLS) {
   options.endpoints = {node.endpoint()};
   options.connect_timeout = std::chrono::milliseconds(200);
   options.user = "ann";
-  CAF_CHECK(why_refused(options).find("no password for user ann") != std::string::npos);
+  CAF_CHECK(why_refused(options).contains("no password for user ann"));
   options.password = "correct horse battery";
   CAF_CHECK(why_refused(options).find("a login needs TLS") == 0);
   options.certs = path;
   CAF_CHECK(why_refused(options).find(path + "/ca.crt") == 0);
   options.user.clear();
-  CAF_CHECK(why_refused(options).find("a password but no user") != std::string::npos);
+  CAF_CHECK(why_refused(options).contains("a password but no user"));
 }
 
 CAF_TEST(a password comes from a file or from the environment) {

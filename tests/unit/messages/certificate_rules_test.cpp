@@ -42,7 +42,7 @@ CAF_TEST(users and nodes may connect as clients except removed nodes) {
   map.former.push_back({node_id{9}, "n9"});
   CAF_CHECK(why(n9, client).find("n9 was removed from this cluster; add it again") == 0);
   // Its certificate would be valid again, even for a thief.
-  CAF_CHECK(why(n9, client).find("if its key may have been stolen, use another name") != std::string::npos);
+  CAF_CHECK(why(n9, client).contains("if its key may have been stolen, use another name"));
   // A user of that name is another owner.
   CAF_CHECK_EQUAL(why({owner_kind::user, "n9"}, client), "");
   map.former.push_back({node_id{7}, "n1"});
@@ -51,7 +51,7 @@ CAF_TEST(users and nodes may connect as clients except removed nodes) {
 
 CAF_TEST(a node can not use the name of another one) {
   CAF_CHECK_EQUAL(why(n1, of(connection_role::node, "n1")), "");
-  CAF_CHECK(why(n1, of(connection_role::node, "n2")).find("node n1 is not valid for node n2") != std::string::npos);
+  CAF_CHECK(why(n1, of(connection_role::node, "n2")).contains("node n1 is not valid for node n2"));
   CAF_CHECK(!why(admin, of(connection_role::node, "n1")).empty());
   // Still unknown, it is checked again with the next map.
   auto newcomer = of(connection_role::node);

@@ -150,7 +150,7 @@ CAF_TEST(a byte order mark before a password is ignored unless the account has i
 
 CAF_TEST(every failed login gets the same answer) {
   const auto wrong_secret = log_in("ann", text(security::make_secret()));
-  CAF_CHECK(wrong_secret.find("the name or the password is wrong") != std::string::npos);
+  CAF_CHECK(wrong_secret.contains("the name or the password is wrong"));
   CAF_CHECK_EQUAL(log_in("nobody", anns), wrong_secret);
   CAF_CHECK_EQUAL(log_in("bob", anns), wrong_secret);  // by certificate only
   CAF_CHECK_EQUAL(log_in("", anns), wrong_secret);

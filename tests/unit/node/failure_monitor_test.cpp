@@ -19,7 +19,7 @@ struct monitor_fixture : event_log {
   }
   bool has_series(const std::string& command, int count) const {
     const auto line = "{command=\"" + command + R"(",door="etcd",reason="unimplemented"} )" + std::to_string(count) + '\n';
-    return metrics.text({}, {}, nullptr).find(line) != std::string::npos;
+    return metrics.text({}, {}, nullptr).contains(line);
   }
   void call(const std::string& path, bool is_callers_text) {
     monitor.count({"etcd", {}, path, "unimplemented", is_callers_text}, now);

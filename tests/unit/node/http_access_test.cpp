@@ -52,7 +52,7 @@ struct fixture {
   http_principal stranger;
 };
 
-bool speaks_of(const http_verdict& verdict, const std::string& part) { return verdict.text.find(part) != std::string::npos; }
+bool speaks_of(const http_verdict& verdict, const std::string& part) { return verdict.text.contains(part); }
 
 }  // namespace
 

@@ -13,7 +13,7 @@ using namespace kahuna;
 
 namespace {
 
-bool has(const std::string& text, const std::string& line) { return text.find(line + '\n') != std::string::npos; }
+bool has(const std::string& text, const std::string& line) { return text.contains(line + '\n'); }
 
 std::string labels_of(const std::string& operation) { return "durability=\"persistent\",operation=\"" + operation + '"'; }
 

@@ -64,7 +64,7 @@ CAF_TEST(a certificate that expires soon is reported daily until it is renewed) 
   watch.begin(log, *files, {false, false, false}, "0.0.0.0:4870", start);
   const auto trouble = watch.look(start);
   CAF_REQUIRE(trouble);
-  CAF_CHECK(trouble->find("expires in 19 days; renew it") != std::string::npos);
+  CAF_CHECK(trouble->contains("expires in 19 days; renew it"));
   for (auto after = 1h; after < 24h; after += 1h) CAF_CHECK(!watch.look(start + after));
   CAF_CHECK_EQUAL(log.count("certificate expires"), 1u);
   watch.look(start + 24h);
@@ -91,7 +91,7 @@ CAF_TEST(an incomplete set of files is reported and not used) {
   CAF_CHECK(!watch.is_renewal_refused());
   const auto trouble = watch.look(start + 10s);
   CAF_REQUIRE(trouble);
-  CAF_CHECK(trouble->find("belongs to another certificate") != std::string::npos);
+  CAF_CHECK(trouble->contains("belongs to another certificate"));
   CAF_CHECK(watch.is_renewal_refused());
   watch.look(start + 20s);
   CAF_CHECK_EQUAL(log.count("certificates not taken"), 1u);

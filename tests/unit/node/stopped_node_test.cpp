@@ -160,7 +160,7 @@ CAF_TEST(a damaged note of where a partition is counts even if no entry is left 
   directory.reset();
   const auto opened = node::stopped_node::open(path());
   const auto* failure = std::get_if<node::start_failure>(&opened);
-  CAF_CHECK(failure != nullptr && failure->message.find("__kahuna:left:1") != std::string::npos);
+  CAF_CHECK(failure != nullptr && failure->message.contains("__kahuna:left:1"));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -739,7 +739,7 @@ CAF_TEST(a damaged list gives an error and never a wrong change) {
     if (cursor->key().back() == 'S')
       CAF_CHECK(!opened && opened.error().code == errc::data_corrupted);
     else
-      CAF_CHECK(listed(**opened).find("the list of changes is damaged") != std::string::npos);
+      CAF_CHECK(listed(**opened).contains("the list of changes is damaged"));
   }
   CAF_CHECK_EQUAL(harmed, 2u);
 }

@@ -76,7 +76,7 @@ CAF_TEST(an older program goes on with a store until something is written to the
     put(*store, family::change, "key 4");
   }
   // The older program reports damage, so the level must be recorded by then.
-  CAF_CHECK(opened_by_older_program(path).find("Column families not opened") != std::string::npos);
+  CAF_CHECK(opened_by_older_program(path).contains("Column families not opened"));
   const auto store = open_data(path);
   CAF_CHECK(has(*store, family::main, "key 1"));
   CAF_CHECK(has(*store, family::change, "key 2"));

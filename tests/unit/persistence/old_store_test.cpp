@@ -331,7 +331,7 @@ CAF_TEST(a step with gaps reads only a few erased values) {
   CAF_CHECK_LESS(data.cost_of([&] { cursor->seek(""); }).block_read_byte, 1'000'000u);
   int gaps = 0;
   for (; cursor->is_valid() && cursor->is_at_gap(); cursor->next()) ++gaps;
-  CAF_CHECK(gaps >= 10 && cursor->is_valid() && cursor->key().find('z') != std::string_view::npos);
+  CAF_CHECK(gaps >= 10 && cursor->is_valid() && cursor->key().contains('z'));
 }
 
 CAF_TEST(a gap hides no key that is written while the cursor exists) {

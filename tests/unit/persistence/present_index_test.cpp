@@ -415,7 +415,7 @@ CAF_TEST(a rescue reads the versions though their rows are damaged) {
   replica.overwrite(family::index, row_key(first_place, presence::present, "k/1"), "damaged");
   const auto unread = replica.store->latest("k/1");
   CAF_REQUIRE(!unread.has_value());
-  CAF_CHECK(unread.error().code == errc::data_corrupted && unread.error().message.find("k/1") != std::string::npos);
+  CAF_CHECK(unread.error().code == errc::data_corrupted && unread.error().message.contains("k/1"));
   replica.store->read_without_index();
   CAF_CHECK_EQUAL(replica.store->latest("k/1").value().value().value.str(), "v");
   CAF_CHECK_EQUAL(replica.met().second, 3u);

@@ -46,7 +46,7 @@ void moment_reader::take(const outcome& o, std::int64_t asked_at) {
     revision_ = got->revision;
     answered_at_ = asked_at;
     board_.w.note(static_cast<std::uint64_t>(got->revision + 2));
-  } else if (failure != nullptr && failure->message.find("has been collected") != std::string::npos) {
+  } else if (failure != nullptr && failure->message.contains("has been collected")) {
     // Clocks differ by some percent.
     if (revision_ && board_.w.now() - answered_at_ < held_for.count() * 4 / 5)
       throw violation("history: " + who + " was answered a moment ago, and is refused: " + failure->message);

@@ -71,7 +71,7 @@ CAF_TEST(an error says which word was expected) {
   CAF_CHECK_EQUAL(
       why_not({"backup", "dir", "keep", "14"}),
       "keep 14 is only 14 ms, and older backups would be lost for good; for days write 14d, or 14ms if so little is meant");
-  CAF_CHECK(why_not({"backup", "dir", "keep", "1M"}).find("M could mean minutes or months") != std::string::npos);
+  CAF_CHECK(why_not({"backup", "dir", "keep", "1M"}).contains("M could mean minutes or months"));
   CAF_CHECK(why_not({"backup", "keep", "1M"}).starts_with("name a folder"));
   CAF_CHECK_EQUAL(backup_of({"backup", "dir", "keep", "14", "days", "full", "1d"}).keep_ms, 14 * std::uint64_t{86'400'000});
   CAF_CHECK_EQUAL(why_not({"backup", "keep", "14d"}), "name a folder before keep; for a file of that name write ./keep");

@@ -84,7 +84,7 @@ constexpr auto list = backup_command::action::list;
 constexpr auto verify = backup_command::action::verify;
 
 bool has(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return true;
+  if (text.contains(part)) return true;
   CAF_MESSAGE("'" << text << "' has no '" << part << '\'');
   return false;
 }

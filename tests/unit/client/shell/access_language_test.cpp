@@ -29,7 +29,7 @@ void check_wrong(std::string_view line, std::size_t column, const std::string& p
   CAF_REQUIRE(std::holds_alternative<kv::syntax_error>(parsed));
   const auto& wrong = std::get<kv::syntax_error>(parsed);
   CAF_CHECK_EQUAL(wrong.column, column);
-  if (wrong.message.find(part) == std::string::npos) CAF_ERROR("[" << wrong.message << "] has no [" << part << "]");
+  if (!wrong.message.contains(part)) CAF_ERROR("[" << wrong.message << "] has no [" << part << "]");
 }
 
 }  // namespace
@@ -138,11 +138,11 @@ CAF_TEST(a password in a command is refused and not repeated in the error) {
 CAF_TEST(a grant on channels gets a warning only for a slash that is not escaped) {
   CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/socket.io' to ann")), "");
   CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/' to ann")), "");
-  CAF_CHECK(warning_of(asked("grant read on prefix 'redis#channel:/room/' to ann")).find("%2F") != std::string::npos);
+  CAF_CHECK(warning_of(asked("grant read on prefix 'redis#channel:/room/' to ann")).contains("%2F"));
 }
 
 CAF_TEST(a grant on a prefix without a slash gets a warning) {
-  CAF_CHECK(warning_of(asked("grant read on prefix team1 to ann")).find("team10") != std::string::npos);
+  CAF_CHECK(warning_of(asked("grant read on prefix team1 to ann")).contains("team10"));
   for (const auto* line : {"grant read on prefix team1/ to ann", "grant read on key team1 to ann",
                            "grant read on all keys to ann", "revoke read on prefix team1 from ann", "grant observe to ann"})
     CAF_CHECK_EQUAL(warning_of(asked(line)), "");

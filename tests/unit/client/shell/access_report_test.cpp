@@ -38,7 +38,7 @@ answer answered(std::string_view line, std::vector<std::string> not_reached = {}
 
 std::string console(const answer& a) { return format_answer(a, {}); }
 std::string json_line(const answer& a) { return format_answer(a, {output_format::json}); }
-bool has(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
+bool has(const std::string& text, std::string_view part) { return text.contains(part); }
 
 }  // namespace
 

@@ -89,7 +89,7 @@ void check_attach_row() {
   CAF_REQUIRE(said != nullptr);
   CAF_CHECK(std::holds_alternative<attach_request>(said->what));
   const auto help = shell::help_on("set");
-  CAF_CHECK(help.find("[session]") != std::string::npos);
+  CAF_CHECK(help.contains("[session]"));
   const shell::answer told{said->op_name, said->key, attach_response{}, {}};
   CAF_CHECK(shell::format_answer(told, {}).starts_with("r-1 not set"));
   CAF_CHECK(as_json(told).starts_with(R"({"op":"set","key":"k","status":"not set","revision":-1)"));

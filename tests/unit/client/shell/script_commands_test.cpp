@@ -76,7 +76,7 @@ CAF_TEST(atomic takes operations on single keys) {
   std::string line = "atomic";
   for (int i = 0; i < 512; ++i) line += " 'get a'";
   CAF_CHECK_EQUAL(mistake_in(line), "none");
-  CAF_CHECK(mistake_in(line + " 'get a'").find("command 513: atomic takes at most 512") != std::string::npos);
+  CAF_CHECK(mistake_in(line + " 'get a'").contains("command 513: atomic takes at most 512"));
 }
 
 CAF_TEST(a result is one line that shows types and moves no cursor) {

@@ -79,7 +79,7 @@ CAF_TEST(no position is printed before the state is complete) {
 CAF_TEST(json output has the position after a second without changes) {
   watch_report report({.name = "k"});
   const auto current_at = [&](std::uint64_t upto, std::chrono::milliseconds now) {
-    return shown(report.take(batch({}, upto), now), output_format::json).find(R"("status":"current")") != std::string::npos;
+    return shown(report.take(batch({}, upto), now), output_format::json).contains(R"("status":"current")");
   };
   CAF_CHECK(!current_at(5, 10ms));
   CAF_CHECK_EQUAL(report.take(batch({change(kv::change_kind::set, "k", 2)}, 9), 500ms).size(), 1u);

@@ -50,7 +50,7 @@ struct book {
 };
 
 bool has(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return true;
+  if (text.contains(part)) return true;
   CAF_MESSAGE("'" << text << "' has no '" << part << '\'');
   return false;
 }

@@ -91,14 +91,14 @@ CAF_TEST(users without admin rights can change only their own login) {
   const auto refused = l.ask(remove_user{"bob"}, "ann", false);
   CAF_REQUIRE(refused.refusal.has_value());
   CAF_CHECK(refused.refusal->code == errc::permission_denied);
-  CAF_CHECK(refused.refusal->message.find("grant admin to ann") != std::string::npos);
+  CAF_CHECK(refused.refusal->message.contains("grant admin to ann"));
   CAF_CHECK(l.ask(set_login{"bob", password}, "ann", false).refusal.has_value());
   CAF_CHECK(!l.ask(set_login{"ann", verifier{"s", 0, "k", "k"}}, "ann", false).refusal);
   // A password set with Bob's stolen certificate would outlive its revocation.
   const auto first = l.ask(set_login{"bob", password}, "bob", false);
   CAF_REQUIRE(first.refusal.has_value());
   CAF_CHECK(first.refusal->code == errc::permission_denied);
-  CAF_CHECK(first.refusal->message.find("password or secret: user password bob") != std::string::npos);
+  CAF_CHECK(first.refusal->message.contains("password or secret: user password bob"));
   CAF_CHECK(!find_user(*stored.record, "bob")->login);
   CAF_CHECK(!l.ask(set_login{"bob"}, "bob", false).refusal);
   CAF_CHECK(!l.ask(set_login{"bob", password}).refusal);

@@ -133,8 +133,8 @@ CAF_TEST(a refusal names the user and the key and the grant that would allow it)
   CAF_CHECK_EQUAL(operating->message,
                   "ann may not change members, leaders and settings of the cluster: an administrator can allow it with \"grant "
                   "operate to ann\"");
-  CAF_CHECK(why(ann, kv::get_request{.key = "__kahuna:access"}).find("the cluster's own") != std::string::npos);
-  CAF_CHECK(why(ann, kv::participant_request{}).find("only nodes") != std::string::npos);
+  CAF_CHECK(why(ann, kv::get_request{.key = "__kahuna:access"}).contains("the cluster's own"));
+  CAF_CHECK(why(ann, kv::participant_request{}).contains("only nodes"));
 }
 
 CAF_TEST(users that are disabled or unknown or not logged in have no rights) {
@@ -142,10 +142,10 @@ CAF_TEST(users that are disabled or unknown or not logged in have no rights) {
   const need reading{right::read, range_kind::key, "k"};
   CAF_CHECK(rights::of(record, "ann").may(reading));
   CAF_CHECK(!rights::of(record, "bob").may(reading));
-  CAF_CHECK(why(rights::of(record, "bob"), kv::get_request{.key = "k"}).find("user add") != std::string::npos);
+  CAF_CHECK(why(rights::of(record, "bob"), kv::get_request{.key = "k"}).contains("user add"));
   record.users.front().is_disabled = true;
   CAF_CHECK(!rights::of(record, "ann").may(reading));
-  CAF_CHECK(why(rights::of(record, "ann"), kv::get_request{.key = "k"}).find("user enable ann") != std::string::npos);
+  CAF_CHECK(why(rights::of(record, "ann"), kv::get_request{.key = "k"}).contains("user enable ann"));
   CAF_CHECK(!rights().may(reading));
   CAF_CHECK(!why(rights(), kv::get_request{.key = "k"}).empty());
   CAF_CHECK(rights().may_write_nothing());

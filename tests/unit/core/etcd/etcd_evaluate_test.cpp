@@ -158,7 +158,7 @@ CAF_TEST(stored names keep the order of all keys) {
                                       "a\1", "a\2",     "a/",      "a/b", "ab",   "\xff"};
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const auto name = stored_name(keys[i]);
-    CAF_CHECK(name.find('\0') == std::string::npos);
+    CAF_CHECK(!name.contains('\0'));
     CAF_CHECK(key_of_stored(std::string_view(name).substr(key_prefix.size())) == keys[i]);
     if (i != 0) CAF_CHECK(stored_name(keys[i - 1]) < name);
   }

@@ -160,7 +160,7 @@ CAF_TEST(keys are replaced only if all are as they were read) {
   CAF_CHECK_EQUAL(replace({old_a, changed_b, new_c}), "");
   CAF_CHECK_EQUAL(said(state(moment())), "a=0 c2 m5 v2, c=c c5 m5 v1");
   CAF_CHECK(replace({new_c}).ends_with("read it again"));
-  CAF_CHECK(replace({{.key = "d", .version = 1}}, 500).find("only while the partition is restoring") != std::string::npos);
+  CAF_CHECK(replace({{.key = "d", .version = 1}}, 500).contains("only while the partition is restoring"));
 }
 
 CAF_TEST(a deleted key stays deleted though restores have skipped its history) {

@@ -173,7 +173,7 @@ CAF_TEST(a majority of both sets of voters confirms and learners do not count) {
       node.hear(peer);
       done += node.does();
     }
-    if ((done.find("0: 1") != std::string::npos) != r.is_confirmed) CAF_ERROR(r.what << ": " << done);
+    if ((done.contains("0: 1")) != r.is_confirmed) CAF_ERROR(r.what << ": " << done);
   }
 }
 

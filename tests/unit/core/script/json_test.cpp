@@ -49,8 +49,7 @@ CAF_TEST(it takes the same texts as the library) {
     for (auto count = dice.between(0, 6); count > 0; --count) text += parts[dice.below(parts.size())];
     const auto ran = drive("RETURN from_json(@j)", {{"j", text}}).response;
     // The library refuses a number that no float holds.
-    if (ran.is_done() != nlohmann::json::accept(text) && text.find("e1212") == std::string::npos)
-      CAF_FAIL(text << ": " << ran.message);
+    if (ran.is_done() != nlohmann::json::accept(text) && !text.contains("e1212")) CAF_FAIL(text << ": " << ran.message);
     valid += ran.is_done() ? 1 : 0;
   }
   CAF_CHECK(valid > 300);

@@ -270,7 +270,7 @@ CAF_TEST(the message of a common mistake says what to do) {
   std::vector<kv::script_parameter> many;
   for (char c = 'a'; c <= 'z'; ++c) many.push_back({std::string(100, c), "1"});
   const auto message = outcome_of("RETURN @" + std::string(100, 'A'), many);
-  CAF_CHECK(message.size() < 512 && message.find("hh and 18 more; ") != std::string::npos);
+  CAF_CHECK(message.size() < 512 && message.contains("hh and 18 more; "));
 }
 
 CAF_TEST(a script is checked as a whole before it runs) {

@@ -77,7 +77,7 @@ CAF_TEST(habits from other languages get a hint) {
                                    {"LET x = ADD a 1", "ADD gives no value"},
                                    {"DELETE BY PREFIX a", "use the command delete by prefix"},
                                    {"RETURN '{}'['qty']", "read JSON with from_json"}})
-    CAF_CHECK(outcome_of(text, given).find(hint) != std::string::npos);
+    CAF_CHECK(outcome_of(text, given).contains(hint));
 }
 
 CAF_TEST(absent values and flags) {
@@ -125,6 +125,6 @@ CAF_TEST(habits of other languages get their remedy) {
                                                  {"GET a // comment", "begin a comment with #"},
                                                  {"BEGIN STRICT GET a END", "first word"}}) {
     const auto found = outcome_of(text);
-    if (!found.starts_with("invalid") || found.find(remedy) == std::string::npos) CAF_FAIL(text << ": " << found);
+    if (!found.starts_with("invalid") || !found.contains(remedy)) CAF_FAIL(text << ": " << found);
   }
 }

@@ -30,7 +30,7 @@ CAF_TEST(only a complete set of files is loaded) {
   fs::rename(folder + "/tls.key.old", folder + "/tls.key");
   news = (*files)->look_again();
   CAF_CHECK(!news.is_renewed);
-  CAF_CHECK(news.trouble.find("belongs to another certificate") != std::string::npos);
+  CAF_CHECK(news.trouble.contains("belongs to another certificate"));
   CAF_CHECK((*files)->current() == first);
 
   fs::rename(folder + "/tls.key.new", folder + "/tls.key");
@@ -67,5 +67,5 @@ CAF_TEST(the files of another owner are refused) {
     fs::copy_file(other + name, folder + name, fs::copy_options::overwrite_existing);
   const auto news = (*files)->look_again();
   CAF_CHECK(!news.is_renewed);
-  CAF_CHECK(news.trouble.find("is of node n2") != std::string::npos);
+  CAF_CHECK(news.trouble.contains("is of node n2"));
 }

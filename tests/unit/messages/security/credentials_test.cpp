@@ -24,7 +24,7 @@ std::string why_refused(const std::string& folder) {
   return loaded ? "" : loaded.error().message;
 }
 
-bool speaks_of(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool speaks_of(const std::string& text, const std::string& part) { return text.contains(part); }
 
 }  // namespace
 

@@ -62,7 +62,7 @@ CAF_TEST(a short password is refused with the required length) {
   const auto refused = make_verifier("elevenchars");
   CAF_REQUIRE(!refused);
   CAF_CHECK(refused.error().code == errc::invalid_argument);
-  CAF_CHECK(refused.error().message.find("at least 12 characters") != std::string::npos);
+  CAF_CHECK(refused.error().message.contains("at least 12 characters"));
   // Characters, not bytes.
   CAF_CHECK(!make_verifier("éééééé"));
   const auto twelve = make_verifier("éééééééééééé");

@@ -53,7 +53,7 @@ void talk(end& client, end& node, std::size_t piece = 1 << 20) {
 }
 
 std::string words(const end& one) { return one.failure ? one.failure->message : ""; }
-bool speaks_of(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool speaks_of(const std::string& text, const std::string& part) { return text.contains(part); }
 
 // OpenSSL's own connection, in memory.
 struct openssl_end {

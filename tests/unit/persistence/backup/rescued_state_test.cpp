@@ -160,9 +160,9 @@ CAF_TEST(partitions are named whose files are from no majority of the replicas) 
 CAF_TEST(files that do not belong together are refused) {
   survivor one, two;
   two.head.cluster = "00fe";
-  CAF_CHECK(open({one, two}).error().message.find("different clusters") != std::string::npos);
+  CAF_CHECK(open({one, two}).error().message.contains("different clusters"));
   two.head.kind = file_kind::full;
-  CAF_CHECK(open({one, two}).error().message.find("can't be restored together") != std::string::npos);
+  CAF_CHECK(open({one, two}).error().message.contains("can't be restored together"));
 }
 
 CAF_TEST(the newest users are returned) {

@@ -254,7 +254,7 @@ CAF_TEST(the table routes every path and describes it) {
     CAF_CHECK_EQUAL(of_url, one.parameters.size() + (one.path.ends_with('}') ? 2 : 1));
   }
   CAF_CHECK(description["paths"]["/ready"]["get"]["responses"].contains("503"));
-  CAF_CHECK(description["paths"]["/v1/login"]["post"]["requestBody"].dump().find("schemas/LoginRequest") != std::string::npos);
+  CAF_CHECK(description["paths"]["/v1/login"]["post"]["requestBody"].dump().contains("schemas/LoginRequest"));
   CAF_CHECK(description["components"]["schemas"]["LoginRequest"]["properties"].contains("password"));
   for (const auto& example : examples()) {
     const auto path = description["paths"].find(std::string(example.path));

@@ -76,15 +76,15 @@ CAF_TEST(REST answers have numbers and base64 as in the original) {
       post("kv/try-exists", R"({"key":"nothing","durability":1})"),
       R"({"servedFrom":"","type":103,"revision":0,"expires":{"n":0,"l":0,"c":0},"lastModified":{"n":0,"l":0,"c":0}})");
   // Without a durability it is an ephemeral key.
-  CAF_CHECK(post("kv/try-get", R"({"key":"my-config"})").find("\"type\":103") != std::string::npos);
-  CAF_CHECK(post("kv/try-set", R"({"key":"","value":"","durability":1})").find("\"type\":100") != std::string::npos);
+  CAF_CHECK(post("kv/try-get", R"({"key":"my-config"})").contains("\"type\":103"));
+  CAF_CHECK(post("kv/try-set", R"({"key":"","value":"","durability":1})").contains("\"type\":100"));
   // The original's null is an empty value.
-  CAF_CHECK(post("kv/try-set", R"({"key":"a","value":null,"durability":1})").find("\"type\":0,") != std::string::npos);
-  CAF_CHECK(post("kv/try-get", R"({"key":"a","durability":1})").find(R"("type":3,"value":"",)") != std::string::npos);
-  CAF_CHECK(post("kv/try-set", "{").find("\"type\":100") != std::string::npos);
-  CAF_CHECK(post("kv/snapshot-hold/acquire", "{}").find(R"("type":99,"reason":)") != std::string::npos);
+  CAF_CHECK(post("kv/try-set", R"({"key":"a","value":null,"durability":1})").contains("\"type\":0,"));
+  CAF_CHECK(post("kv/try-get", R"({"key":"a","durability":1})").contains(R"("type":3,"value":"",)"));
+  CAF_CHECK(post("kv/try-set", "{").contains("\"type\":100"));
+  CAF_CHECK(post("kv/snapshot-hold/acquire", "{}").contains(R"("type":99,"reason":)"));
   const auto open = post("kv/try-set", R"({"key":"a","value":"","durability":1,"transactionId":{"n":1,"l":5,"c":0}})");
-  CAF_CHECK(open.find("\"type\":102") != std::string::npos);
+  CAF_CHECK(open.contains("\"type\":102"));
 }
 
 CAF_TEST(gRPC has the fields of the original) {
@@ -139,8 +139,8 @@ CAF_TEST(a long lock is claimed briefly and then prolonged) {
 }
 
 CAF_TEST(a lock needs an owner and an expiry) {
-  CAF_CHECK(post("locks/try-lock", R"({"resource":"l","owner":"","expiresMs":5})").find("\"type\":100") != std::string::npos);
-  CAF_CHECK(post("locks/try-lock", R"({"resource":"l","owner":"bWU="})").find("\"type\":100") != std::string::npos);
+  CAF_CHECK(post("locks/try-lock", R"({"resource":"l","owner":"","expiresMs":5})").contains("\"type\":100"));
+  CAF_CHECK(post("locks/try-lock", R"({"resource":"l","owner":"bWU="})").contains("\"type\":100"));
   // Others may have the same words as their note.
   cluster->submit(kv::claim_request{.key = kv::lock_key("l"),
                                     .session = {1},

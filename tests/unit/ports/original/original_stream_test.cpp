@@ -109,7 +109,7 @@ CAF_TEST(items are answered under their numbers) {
   CAF_REQUIRE_EQUAL(caller.heard.size(), 2u);
   CAF_CHECK(caller.heard[0].starts_with("\x08\x01\x10\x07\x1a"));
   CAF_CHECK(caller.heard[1].starts_with("\x08\x05\x10\x08\x2a"));
-  CAF_CHECK(caller.heard[1].find("\x1a\x01v") != std::string::npos);
+  CAF_CHECK(caller.heard[1].contains("\x1a\x01v"));
   // The commit of an unknown transaction, an item of a later release, and one without a call.
   caller.say(item_of(12, 9, 14, ""));
   caller.say(item_of(99, 10, 77, "x"));

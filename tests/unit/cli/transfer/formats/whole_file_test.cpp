@@ -227,7 +227,7 @@ CAF_TEST(remarks on env files name their lines) {
   CAF_CHECK(remarks_on("A=1 # note\nB=2\nPW=abc #123").starts_with("lines 1, 3: a # after a space"));
   std::string many;
   for (int i = 0; i < 25; ++i) many += "A=1 # note\n";
-  CAF_CHECK(remarks_on(many).find(", 20 and 5 more: ") != std::string::npos);
+  CAF_CHECK(remarks_on(many).contains(", 20 and 5 more: "));
   CAF_CHECK(remarks_on("export C=1; export D=2\nA=1 B=2").starts_with("lines 1, 2: the value contains another NAME="));
   CAF_CHECK_EQUAL(remarks_on("A=-Da=1 -Db=2\nB='x y=1'\nC=C:\\users"), "");
 }
@@ -241,7 +241,7 @@ CAF_TEST(advice leads to the right value) {
                  {"[]\n[]", "!0: the file has several arrays; import each by itself"},
                  {"[]\n[]", "!0: the file has several arrays", "format consul"},
                  {R"({"a":1E+400})", "!1: "}});
-  CAF_CHECK(keys_in("A=\xfc").find("iconv -f cp1252 -t utf-8") != std::string::npos);
+  CAF_CHECK(keys_in("A=\xfc").contains("iconv -f cp1252 -t utf-8"));
   CAF_CHECK(keys_in("a: 1").ends_with("import - format json preview"));
 }
 
@@ -251,7 +251,7 @@ CAF_TEST(the end of json lines is remarked on) {
   CAF_CHECK_EQUAL(keys_in(settings, "format json"), "key=abc|value=42|db/port=1|");
   CAF_CHECK(!remark_on_last_line(settings, false, {}));
   const kv::listed_key item{.key = "a", .value = "1", .revision = 0, .modified = timestamp{9}};
-  CAF_CHECK(remark_on_last_line(write_key_line(item), false, {}).value_or("").find("closing mark") != std::string::npos);
+  CAF_CHECK(remark_on_last_line(write_key_line(item), false, {}).value_or("").contains("closing mark"));
   CAF_CHECK(!remark_on_last_line(write_key_line(item, export_mark{"", 1}), true, {}));
   const import_command order;
   const key_file file("/dev/null");
@@ -313,7 +313,7 @@ CAF_TEST(values that other readers take differently get a remark) {
 CAF_TEST(a quote that swallows later entries gets a remark) {
   const auto has_remark = [](const std::string& text, const std::string& options) {
     const auto remarks = remarks_on(text, options);
-    return remarks.starts_with("line 2: ") && remarks.find("close the quote") != std::string::npos;
+    return remarks.starts_with("line 2: ") && remarks.contains("close the quote");
   };
   CAF_CHECK(has_remark("A=1\nB=\"open\nC=2\nD=27\"\n", "format env"));
   CAF_CHECK(has_remark("A=1\nB='open\nexport C=2\n# the users'\n", "format env without B"));

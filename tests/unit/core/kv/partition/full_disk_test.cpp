@@ -118,7 +118,7 @@ CAF_TEST(a refusal says whether a node is missed) {
     step(routing::partition_room{.takes_data = false, .misses_nodes = misses_nodes});
     const auto refusal = std::get<error>(replies.at(ask(set("a", "1"))));
     CAF_CHECK(are_disks_full(refusal));
-    CAF_CHECK_EQUAL(refusal.message.find("a node is down") != std::string::npos, misses_nodes);
+    CAF_CHECK_EQUAL(refusal.message.contains("a node is down"), misses_nodes);
   }
 }
 
