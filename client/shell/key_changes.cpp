@@ -118,8 +118,8 @@ bool has_lost_history(client::client& connection, const key_selection& range, co
 
 backup::key_source state_without(client::client& connection, const key_selection& range, const range_set& unread,
                                  timestamp moment) {
-  return unread.empty() ? state_of(connection, range, moment)
-                        : state_within(connection, range, difference_of({key_range{}}, unread), moment);
+  if (unread.empty()) return state_of(connection, range, moment);
+  return state_within(connection, range, difference_of({key_range{}}, unread), moment);
 }
 
 std::size_t bytes_of(const backup::difference& what) {

@@ -126,8 +126,10 @@ void json_call::end(const status& how) {
   if (std::exchange(is_over_, true)) return;
   if (!what_.is_stream) {
     // A long answer that has not ended is cut off when this call is destroyed.
-    if (!has_begun_)
-      how.is_ok() ? with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_)) : refuse(*with_, how);
+    if (!has_begun_ && how.is_ok())
+      with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_));
+    else if (!has_begun_)
+      refuse(*with_, how);
   } else {
     begin_stream();
     if (!how.is_ok() && how.code != grpc_code::unavailable)
