@@ -191,7 +191,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   state.connections = std::make_unique<gateway_connections>(*self, state.settings, *state.log);
   if (state.settings.certificates != nullptr) {
     const messages::logger_guard logger;
-    state.handshaker = self->spawn<caf::detached>(handshaker_actor);
+    state.handshaker = self->spawn<caf::detached>(handshaker_actor, std::monostate{});
     state.connections->greet_by([self](greeting step) { ask_handshaker(self, self->state.handshaker, std::move(step)); });
     state.access = std::make_unique<gateway_access>(state.settings.access->newest());
   }

@@ -4,7 +4,7 @@
 
 namespace kahuna::actors {
 
-caf::behavior handshaker_actor(caf::event_based_actor* self) {
+caf::behavior handshaker_actor(caf::event_based_actor* self, std::monostate) {
   die_on_exceptions(self);
   return {
       [=](greeting& step) {

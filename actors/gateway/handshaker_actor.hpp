@@ -6,14 +6,16 @@
 #include <utility>
 
 #include <caf/all.hpp>
+#include <variant>
 
 #include "actors/gateway/accepted_channel.hpp"
 #include "actors/interfaces.hpp"
 
 namespace kahuna::actors {
 
-// Sends each greeting back after one more step, unless its sender is gone. Ended by stop.
-caf::behavior handshaker_actor(caf::event_based_actor* self);
+// Sends each greeting back after one more step, unless its sender is gone. Ended by stop. client/internal/client_beat.cpp
+// explains the empty argument.
+caf::behavior handshaker_actor(caf::event_based_actor* self, std::monostate);
 
 // Members' machines go first, so that many clients can't keep a cluster from forming.
 template <class Asker>

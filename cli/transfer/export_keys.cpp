@@ -32,7 +32,8 @@ batch wait_for_batch(client::prefix_reading& reading) {
 
 error explained(client::client& connection, const export_command& order, const client::prefix_reading& reading, error why) {
   const auto& what = order.what;
-  const auto unread = what.after.empty() ? range_set() : range_set{key_range{"", what.after}};
+  range_set unread;
+  if (!what.after.empty()) unread.push_back({"", what.after});
   return blame_rules(connection, {kv::watched_kind::prefix, what.prefix_or_bucket, what.space}, unread, reading.moment(),
                      std::move(why), false);
 }

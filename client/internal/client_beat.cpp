@@ -1,6 +1,7 @@
 #include "client/internal/client_beat.hpp"
 
 #include <map>
+#include <variant>
 #include <utility>
 
 #include "messages/connection/caf_logger.hpp"
@@ -41,7 +42,9 @@ struct beat_state {
   std::map<caf::actor_addr, caf::actor> followers;
 };
 
-caf::behavior beat_actor(caf::stateful_actor<beat_state, messages::turn_taking_broker>* self) {
+// CAF dereferences a null pointer when it starts a function without arguments. The standard library's assertions, which unoptimized
+// builds have, would then end the program. So this function takes an empty argument.
+caf::behavior beat_actor(caf::stateful_actor<beat_state, messages::turn_taking_broker>* self, std::monostate) {
   // An actor that was killed says nothing any more, but this is heard of all the same.
   self->set_down_handler([self](const caf::down_msg& down) {
     self->state.followers.erase(down.source);
@@ -68,7 +71,7 @@ caf::behavior beat_actor(caf::stateful_actor<beat_state, messages::turn_taking_b
 void follow_beat(caf::actor_system& system, caf::actor who) {
   auto& [beat, followers] = beats_of_this_thread[&system];
   const messages::logger_guard logger;
-  if (followers++ == 0) beat = system.middleman().spawn_broker(beat_actor);
+  if (followers++ == 0) beat = system.middleman().spawn_broker(beat_actor, std::monostate{});
   caf::anon_send(beat, follower{std::move(who)});
 }
 

@@ -6,6 +6,7 @@
 
 #include "core/api/operation_routing.hpp"
 #include "core/routing/leader_setting.hpp"
+#include "tests/support/spawn_function.hpp"
 
 namespace kahuna::testing {
 
@@ -381,7 +382,7 @@ gateway_handle actor_cluster::make_gateway(int node) {
         },
         [=](const stop&) { self->quit(); })};
   };
-  return actors_.sys.spawn(behavior);
+  return spawn_function(actors_.sys, behavior);
 }
 
 link_handle actor_cluster::make_link(node_id from, node_id to) {
@@ -398,7 +399,7 @@ link_handle actor_cluster::make_link(node_id from, node_id to) {
         },
         [=](const stop&) { self->quit(); })};
   };
-  return actors_.sys.spawn(behavior);
+  return spawn_function(actors_.sys, behavior);
 }
 
 }  // namespace kahuna::testing

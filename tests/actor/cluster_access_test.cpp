@@ -5,6 +5,7 @@
 
 #include "messages/codec/codec.hpp"
 #include "tests/actor/actor_nodes.hpp"
+#include "tests/support/spawn_function.hpp"
 
 using namespace kahuna;
 using namespace kahuna::actors;
@@ -96,7 +97,7 @@ struct fixture : test_coordinator_fixture<> {
           },
           [&n](const access_answered& answered) { n.answered.push_back(answered); }, [self](const stop&) { self->quit(); })};
     };
-    return sys.spawn(behavior);
+    return spawn_function(sys, behavior);
   }
 
   link_handle make_link(node_id from, node_id to) {
@@ -116,7 +117,7 @@ struct fixture : test_coordinator_fixture<> {
           },
           [=](const stop&) { self->quit(); })};
     };
-    return sys.spawn(behavior);
+    return spawn_function(sys, behavior);
   }
 
   node_id leader() {

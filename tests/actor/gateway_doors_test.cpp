@@ -10,6 +10,7 @@
 #include "caf/test/unit_test.hpp"
 #include "tests/actor/gateway_on_port.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/spawn_function.hpp"
 #include "tests/unit/messages/security/certificate_folder.hpp"
 
 using namespace kahuna;
@@ -140,7 +141,7 @@ CAF_TEST(the audit log has certificates that are refused during the handshake) {
 
 // Clients send the order to every node, every few milliseconds, until it is done.
 CAF_TEST(the audit log has an order to transfer a leadership once and only from the node that leads) {
-  const auto peer = sys.spawn(idle_raft_peer);
+  const auto peer = testing::spawn_function(sys, idle_raft_peer);
   post(gateway, replicas_changed{{}, {{partition_id{0}, peer}}});
   auto record = std::make_shared<access::access_record>();
   record->version = 1;

@@ -7,6 +7,7 @@
 #include "messages/codec/codec.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "tests/actor/actor_nodes.hpp"
+#include "tests/support/spawn_function.hpp"
 
 using namespace kahuna;
 using namespace kahuna::actors;
@@ -698,7 +699,7 @@ CAF_TEST(what is waiting is written with one sync) {
 
 CAF_TEST(what comes while a batch is on its way is the next batch) {
   const auto batches = std::make_shared<std::vector<std::size_t>>();
-  const log_disk_handle disk = sys.spawn([batches]() -> log_disk_handle::behavior_type {
+  const log_disk_handle disk = spawn_function(sys, [batches]() -> log_disk_handle::behavior_type {
     return {on_some<log_disk_message>(
         [=](const log_batch& batch) { batches->push_back(batch.writes.size()); })};
   });
@@ -785,7 +786,7 @@ CAF_TEST(what comes during a sync is written right after it and in its order) {
 CAF_TEST(large writes take turns and small ones pass them) {
   using batch_partitions = std::vector<std::uint32_t>;
   const auto batches = std::make_shared<std::vector<batch_partitions>>();
-  const log_disk_handle disk = sys.spawn([batches]() -> log_disk_handle::behavior_type {
+  const log_disk_handle disk = spawn_function(sys, [batches]() -> log_disk_handle::behavior_type {
     return {on_some<log_disk_message>(
         [=](const log_batch& batch) {
               batches->emplace_back();

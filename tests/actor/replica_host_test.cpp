@@ -13,6 +13,7 @@
 #include "persistence/memory_store.hpp"
 #include "persistence/raft_log_store.hpp"
 #include "tests/actor/stand_in.hpp"
+#include "tests/support/spawn_function.hpp"
 
 using namespace kahuna;
 using namespace kahuna::actors;
@@ -93,7 +94,7 @@ struct fixture : test_coordinator_fixture<> {
       opened_now.store = std::move(*store);
       CAF_CHECK(opened_now.store->applied_index() == log_index{});
       opened_now.reader = log->reader(id);
-      opened_now.raft_peer = sys.spawn(idle_raft_peer);
+      opened_now.raft_peer = testing::spawn_function(sys, idle_raft_peer);
       opened_now.partition = sys.spawn(idle_partition, opened_now.raft_peer, raft_peers_end);
       stores[id] = opened_now.store.get();
       raft_peers[id] = opened_now.raft_peer;
@@ -252,7 +253,7 @@ CAF_TEST(a node stops while a replica waits for that of the shared log to go) {
 // Whoever is given something must have dropped what it was to drop before.
 CAF_TEST(a version is told to be settled when all is made and dropped that it wants) {
   std::map<std::uint64_t, bool> was_recorded;  // the replica of partition 2, by the version that was told
-  const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
+  const link_handle link = testing::spawn_function(sys, [&](link_handle::pointer) -> link_handle::behavior_type {
     return {on_some<link_message>(
         [&](const messages::map_news& news) { was_recorded.emplace(news.settled_version, is_recorded(2)); })};
   });
@@ -282,12 +283,12 @@ CAF_TEST(a version is told to be settled when all is made and dropped that it wa
 // A crash would bring back what is told to be gone.
 CAF_TEST(nothing is told to be settled before the log has recorded it) {
   std::vector<record_replica> records;
-  const log_writer_handle slow = sys.spawn([&](log_writer_handle::pointer) -> log_writer_handle::behavior_type {
+  const log_writer_handle slow = testing::spawn_function(sys, [&](log_writer_handle::pointer) -> log_writer_handle::behavior_type {
     return {on_some<log_writer_message>(
         [&](const record_replica& record) { records.push_back(record); })};
   });
   std::uint64_t settled = 0;
-  const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
+  const link_handle link = testing::spawn_function(sys, [&](link_handle::pointer) -> link_handle::behavior_type {
     return {on_some<link_message>(
         [&](const messages::map_news& news) { settled = std::max(settled, news.settled_version); })};
   });
@@ -373,7 +374,7 @@ CAF_TEST(a map that is heard of before the node has started is not lost) {
   int links_made = 0;
   const auto make_link = [&](const routing::member&) -> link_handle {
     ++links_made;
-    return sys.spawn(idle_link);
+    return testing::spawn_function(sys, idle_link);
   };
   const auto starting = sys.spawn(cluster_actor, cluster_settings{self_id, map, std::chrono::milliseconds(50), &silent_metrics(), &silent_log(), {}, make_link});
   auto newer = map;
@@ -386,7 +387,7 @@ CAF_TEST(a map that is heard of before the node has started is not lost) {
   // Those that there are come with the wiring: a second one to the same node would tell of connections that nobody uses.
   CAF_CHECK_EQUAL(links_made, 0);
   std::map<node_id, link_handle> links;
-  for (std::uint32_t peer = 1; peer <= 3; ++peer) links[node_id{peer}] = sys.spawn(idle_link);
+  for (std::uint32_t peer = 1; peer <= 3; ++peer) links[node_id{peer}] = testing::spawn_function(sys, idle_link);
   post(host, map_changed{map});
   post(starting, cluster_wiring{gateway, links, {}, {}, writer, host});
   sched.run();
@@ -403,7 +404,7 @@ CAF_TEST(a replica that is gone leads nothing) {
   const auto wired = sys.spawn(cluster_actor, cluster_settings{self_id, map, std::chrono::milliseconds(50), &silent_metrics(), &silent_log(), {}, nullptr});
   replicas_changed held;
   for (const std::uint32_t p : {0u, 2u}) {
-    held.raft_peers[partition_id{p}] = sys.spawn(idle_raft_peer);
+    held.raft_peers[partition_id{p}] = testing::spawn_function(sys, idle_raft_peer);
     held.partitions[partition_id{p}] = sys.spawn(idle_partition, held.raft_peers[partition_id{p}], raft_peer_end::with_its_partition);
   }
   post(wired, cluster_wiring{gateway, {}, held.raft_peers, held.partitions, writer, host});

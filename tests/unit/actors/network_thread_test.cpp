@@ -14,6 +14,7 @@
 #include "actors/spare_thread.hpp"
 #include "caf/test/unit_test.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/spawn_function.hpp"
 
 using namespace kahuna::actors;
 using namespace std::chrono_literals;
@@ -84,7 +85,7 @@ CAF_TEST(peers run on the network thread and partitions only without threads of 
     machine config(threads);
     caf::actor_system system(config);
     const auto load = std::make_shared<thread_load>();
-    const auto peer = system.spawn(like_a_peer), partition = system.spawn(like_a_partition, load);
+    const auto peer = kahuna::testing::spawn_function(system, like_a_peer), partition = system.spawn(like_a_partition, load);
     CAF_CHECK(*caf::make_function_view(peer)(0));
     for (int turn = 0; turn < 3; ++turn) {
       std::this_thread::sleep_for(20ms);
@@ -104,7 +105,7 @@ CAF_TEST(heartbeats go on while a partition blocks the network thread) {
   const auto spare = start_spare_thread(system);
   std::array<int, 2> sockets{};
   CAF_REQUIRE_EQUAL(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets.data()), 0);
-  const auto peer = system.spawn(like_a_peer);
+  const auto peer = kahuna::testing::spawn_function(system, like_a_peer);
   system.middleman().spawn_broker(like_a_link, sockets[0], peer);
   const auto is_answered = [&] {
     char byte = 'h';
@@ -132,8 +133,10 @@ CAF_TEST(a broker that has ended refuses requests and keeps no message) {
   machine config(0);
   caf::actor_system system(config);
   caf::scoped_actor self(system);
-  const auto broker = system.middleman().spawn_broker(
-      [](kahuna::messages::turn_taking_broker* ending) -> caf::behavior { return {[=](int) { ending->quit(); }}; });
+  const auto broker =
+      system.middleman().spawn_broker([](kahuna::messages::turn_taking_broker* ending,
+                                         std::monostate) -> caf::behavior { return {[=](int) { ending->quit(); }}; },
+                                      std::monostate{});
   self->send(broker, 0);
   self->wait_for(broker);
   const auto late = caf::make_message(1);

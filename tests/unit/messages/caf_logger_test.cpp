@@ -7,6 +7,7 @@
 #include <caf/event_based_actor.hpp>
 
 #include "caf/test/unit_test.hpp"
+#include "tests/support/spawn_function.hpp"
 
 using namespace kahuna::messages;
 
@@ -15,12 +16,12 @@ CAF_TEST(a guard leaves the logger as it was before the spawn) {
   caf::actor_system system(config);
   const auto spawn_guarded = [&] {
     const logger_guard guard;
-    system.spawn([] {});
+    kahuna::testing::spawn_function(system, [] {});
   };
   turn_off_logger_of_this_thread();
   spawn_guarded();
   CAF_CHECK(caf::logger::current_logger() == nullptr);
-  system.spawn([] {});
+  kahuna::testing::spawn_function(system, [] {});
   spawn_guarded();
   CAF_CHECK(caf::logger::current_logger() != nullptr);
 }

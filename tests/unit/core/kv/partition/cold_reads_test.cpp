@@ -230,7 +230,7 @@ CAF_TEST(requests that need no values load none) {
   const auto& last = vote_of(read).found.back();
   CAF_CHECK_EQUAL(last.omitted_bytes, 300'000u);
 
-  const auto validated = ask_in_transaction(participant_validate{{{{.key = "b/1010", .modified = {}, .is_known = true}}, {}}});
+  const auto validated = ask_in_transaction(participant_validate{{{{.key = "b/1010", .is_known = true, .modified = {}}}, {}}});
   const auto checked = ask(exists_request{.key = "b/1011"});
   const auto overwritten = ask(set("b/1012", "w"));
   const auto deleted = ask(delete_request{.key = "b/1013"});
