@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 // The nodes and proxies of other tests have lower ports. No port is taken twice, since tests rely on a closed one.
 const [portFirst, portCount] = [30_100, 2600];
@@ -63,7 +64,8 @@ class Call {
       begun = lines.pop();
       for (const line of lines) {
         const text = await change(JSON.parse(line), `${line}\n`);
-        if (text === null) return this.response.socket.end();
+        // Node.js hands the earlier lines to the socket only after this turn.
+        if (text === null) return nextTurn().then(() => this.response.socket?.end());
         this.response.write(text);
       }
     }

@@ -1,5 +1,6 @@
 // An Express application with the pages that libraries_test.py describes.
-const { RedisStore } = require('connect-redis');
+// The package is only for `import`, which ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const express = require('express');
 const session = require('express-session');
 const { createClient } = require('redis');

@@ -45,7 +45,8 @@ test('ioredis', async (context) => {
 });
 
 test('connect-redis', async (context) => {
-  const { RedisStore } = require('connect-redis');
+  // The package is only for `import`, which ignores NODE_PATH.
+  const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
   const store = new RedisStore({ client: await nodeRedis(context) });
   const session = { cookie: {}, user: 'ann' };
   for (const id of ['a', 'b']) await store.set(id, session);
