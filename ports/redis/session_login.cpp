@@ -158,6 +158,7 @@ void session::serve_quit() {
 }
 
 void session::serve_reset() {
+  const bool was_subscribed = is_subscribed_;
   stop_listening();
   multi_.reset();
   forget_watched();
@@ -166,7 +167,9 @@ void session::serve_reset() {
   by_.reset();
   login_.reset();
   guarded_.reset();
-  answer(status("RESET"));
+  if (!was_subscribed) return answer(status("RESET"));
+  // As after UNSUBSCRIBE, no node counts the subscriptions once the reply has come.
+  port_.hub->settle(await<bool>([this](bool) { answer(status("RESET")); }));
 }
 
 }  // namespace kahuna::ports::redis

@@ -7,6 +7,7 @@ import json
 import os
 import socket
 import subprocess
+import sys
 import threading
 import time
 import unittest
@@ -21,6 +22,9 @@ from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, program, wait_for
 from timing import ASSERTS_TIMES
 from wire import connect, http_request, read_http
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "clients"))
+from sockets import files_of  # noqa: E402
+
 THREADS = 8
 
 
@@ -30,9 +34,11 @@ def wakeups(node: Node, name: str) -> list[int]:
             if (task / "comm").read_text().strip() == name]
 
 
-def sockets_to(port: int) -> int:
+def sockets_between(node: Node, peer: Node) -> int:
+    """The kernel's table has the sockets of other tests too, and repeats rows if it changes while it is read."""
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-    return sum(row[2] == f"0100007F:{port:04X}" and row[3] == "01" for row in rows)
+    dialed = {f"socket:[{row[9]}]" for row in rows if row[2] == f"0100007F:{peer.port:04X}" and row[3] == "01"}
+    return len(dialed & files_of(node.process.pid))
 
 
 def is_sanitized() -> bool:
@@ -125,7 +131,7 @@ class Threads(unittest.TestCase):
             with socket.create_connection(("127.0.0.1", cluster.nodes[0].http_port), PATIENCE_SECONDS, source) as connection:
                 connection.sendall(http_request("PUT", f"/v1/keys/k{number}?timeout=60s", b"v", head))
                 self.assertEqual(read_http(connection).status, 200)
-        self.assertLessEqual(sockets_to(cluster.nodes[1].port), 256 // 32 + 1)
+        self.assertIn(sockets_between(*cluster.nodes), range(1, 256 // 32 + 2))
 
     def test_a_node_stops_while_all_interfaces_are_busy(self) -> None:
         # Every stop must be orderly. On a busy machine one may exceed the usual limit of four seconds, but not each.

@@ -126,6 +126,12 @@ class Nodes(WithNodes):
             self.assertEqual(listener.read(), [b"unsubscribe", b"edges", 0])
             self.assertEqual(publisher.ask("PUBSUB", "NUMSUB", "edges"), [b"edges", 0])
 
+    def test_a_reset_is_answered_when_its_subscriptions_no_longer_count(self) -> None:
+        listener, names = self.connect(self.cluster.nodes[0]), [f"reset/{number}" for number in range(2000)]
+        listener.send([["SUBSCRIBE", *names]])
+        self.assertEqual([listener.read()[2] for _ in names][-1], len(names))
+        self.assertEqual(len(listener.ask_all([["RESET"], ["PUBSUB", "CHANNELS", "reset/*"]])[1]), 0)
+
     def test_counts_cover_all_nodes_and_an_idle_node_has_no_watch(self) -> None:
         nodes = self.cluster.nodes
         listeners = [self.subscribed(self.subscribed(self.connect(node), "c/*", "psubscribe"), "c/1") for node in nodes * 2]
