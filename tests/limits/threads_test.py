@@ -60,7 +60,7 @@ class Threads(unittest.TestCase):
         for threads in (0, THREADS):
             cluster = self.start(threads=threads, is_secured=True)
             succeeds(Http(cluster, "ann", cluster.add_user("ann")).set("k"))
-            self.assertEqual(sockets_to(cluster.nodes[0].port), 0)
+            self.assertEqual(sockets_between(cluster.nodes[0], cluster.nodes[0]), 0)
 
     def test_each_connection_thread_serves_clients_with_tls(self) -> None:
         cluster = self.start(is_secured=True)
