@@ -38,7 +38,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Xclang;-fno-pch-timestamp;-fpch-instantiate-templates>)
 else()
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-fpch-preprocess>)
-  # With -O2, gcc 12 and 14 wrongly report inlined code of std::optional, std::variant and std::string. Debug builds keep these warnings.
+  # With -O2, gcc wrongly reports inlined code of std::optional, std::variant and std::string. Debug builds keep these warnings.
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wno-maybe-uninitialized;-Wno-array-bounds;-Wno-stringop-overflow>)
   endif()
@@ -59,7 +59,7 @@ if(KAHUNA_SANITIZE)
   target_link_options(kahuna_options INTERFACE ${kahuna_sanitizer_flag})
   target_compile_definitions(kahuna_options INTERFACE $<BUILD_INTERFACE:KAHUNA_SANITIZED>)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # With instrumentation gcc 12 wrongly reports the standard library's functions as uninitialized.
+    # With instrumentation gcc wrongly reports the standard library's functions as uninitialized.
     target_compile_options(kahuna_options INTERFACE -Wno-maybe-uninitialized)
   endif()
 endif()
