@@ -32,8 +32,9 @@ cluster& one_log() {
   return started(nodes);
 }
 
+// Heartbeats go before requests. On a busy machine, those of 16 logs at the usual rate leave a sanitized node no time.
 cluster& many_logs() {
-  static cluster nodes({.node_arguments = {"--election-timeout", "3000", "--logs", "own"}});
+  static cluster nodes({.node_arguments = {"--election-timeout", "3000", "--heartbeat-interval", "500", "--logs", "own"}});
   return started(nodes);
 }
 
