@@ -12,6 +12,8 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <map>
+#include <ranges>
 #include <string>
 #include <thread>
 #include <utility>
@@ -127,8 +129,8 @@ class stage {
                    [this, how](int, int) { std::filesystem::remove(switch_of(how)); }};
     };
     return {
-        {"partitions return", [this](int, int) { place_leaders("spread"); }, [this](int, int) { place_leaders("auto"); }},
-        {"partitions join", [this](int, int) { place_leaders("auto"); }, [](int, int) {}, [this] { place_leaders("spread"); }},
+        {"leaders spread", [this](int, int) { place_leaders("spread"); }, [this](int, int) { place_leaders("auto"); }},
+        {"leaders gather", [this](int, int) { place_leaders("auto"); }, [](int, int) {}, [this] { place_leaders("spread"); }},
         {"transfer-leader", [this](int, int other) { order({"transfer-leader", "0", nodes_.node_name(other)}); }},
         {"drain", [this](int leader, int) { order({"drain", nodes_.node_name(leader), "wait", "30s"}); },
          [this](int leader, int) { nodes_.stop(leader); }},
@@ -183,12 +185,16 @@ class stage {
     KAHUNA_CHECK(said.status == 0, said.output, said.error);
   }
 
-  // Returns when the partitions have changed their logs.
+  // Returns when the leaders are spread evenly, or when they are gathered and at rest.
   void place_leaders(const std::string& how) {
     order({"set", "leaders", how});
     const auto has_moved = [&] {
-      const auto seen = http_get(nodes_.http_port(1), "/v1/cluster", timeout, nodes_.host(1));
-      return seen && (!seen->body.contains("\"shared\"")) == (how == "spread");
+      const auto seen = nodes_.view(1);
+      if (!seen || !seen->has_leader_everywhere()) return false;
+      std::map<std::string, int> led;
+      for (const auto& partition : seen->partitions) ++led[partition.leader];
+      const auto [fewest, most] = std::ranges::minmax(led | std::views::values);
+      return how == "spread" ? std::ssize(led) == nodes_.size() && most - fewest <= 1 : led.size() == 1;
     };
     KAHUNA_CHECK(eventually(timeout, has_moved, milliseconds(100)), how);
     if (how != "spread") settle();
