@@ -12,7 +12,6 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
-#include <map>
 #include <ranges>
 #include <string>
 #include <thread>
@@ -191,8 +190,7 @@ class stage {
     const auto has_moved = [&] {
       const auto seen = nodes_.view(1);
       if (!seen || !seen->has_leader_everywhere()) return false;
-      std::map<std::string, int> led;
-      for (const auto& partition : seen->partitions) ++led[partition.leader];
+      const auto led = seen->led();
       const auto [fewest, most] = std::ranges::minmax(led | std::views::values);
       return how == "spread" ? std::ssize(led) == nodes_.size() && most - fewest <= 1 : led.size() == 1;
     };
