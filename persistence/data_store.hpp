@@ -120,6 +120,8 @@ class data_store final : public kv::partition_store {
   std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override;
   std::optional<error> walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,
                                      std::optional<kv::version_position>* cut = nullptr) const override;
+  std::optional<error> walk_unflushed(const kv::version_position& from, const std::string& to, const version_visitor& visit,
+                                      std::optional<kv::version_position>& cut) const override;
   std::optional<error> walk_history(const kv::version_position& from, const version_visitor& visit) const override;
   std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit, std::string_view after_key = {}) const override {
     return changes_.walk(after, upto, visit, after_key);

@@ -386,6 +386,13 @@ std::optional<error> data_store::walk_versions(const std::optional<kv::version_p
                     visit, cut);
 }
 
+std::optional<error> data_store::walk_unflushed(const kv::version_position& from, const std::string& to,
+                                                const version_visitor& visit, std::optional<kv::version_position>& cut) const {
+  auto range = range_of_prefix(prefix());
+  if (!to.empty()) range.to = prefix() + to;
+  return walk_after(from, *unwritten_.cursor(family::main, range, reading::unflushed, stepping::with_gaps), visit, &cut);
+}
+
 std::optional<error> data_store::walk_history(const kv::version_position& from, const version_visitor& visit) const {
   return walk_after(from, *cursor_for(from.key, reading::once), visit, nullptr);
 }

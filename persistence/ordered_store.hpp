@@ -81,7 +81,8 @@ enum class sync : std::uint8_t { no, yes };
 
 // Whether what is read is likely to be read again, or comes by once and must not push other things out of the cache.
 // A cursor that reads `at_length` also reads once, and may stay open while the whole store is merged: see release_files().
-enum class reading : std::uint8_t { often, once, at_length };
+// An `unflushed` one omits what file_bytes_of() counts.
+enum class reading : std::uint8_t { often, once, at_length, unflushed };
 
 // A step passes all erased keys on its way, and their values, until a compaction has dropped them. With gaps it passes only a few.
 enum class stepping : std::uint8_t { whole, with_gaps };

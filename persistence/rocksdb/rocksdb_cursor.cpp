@@ -39,6 +39,7 @@ class rocksdb_cursor final : public store_cursor {
     if (family_ == nullptr) return;
     options_.snapshot = view_.get();
     options_.fill_cache = how == reading::often;
+    if (how == reading::unflushed) options_.read_tier = rocksdb::kMemtableTier;
     options_.iterate_lower_bound = &from_;
     if (!range_.to.empty()) options_.iterate_upper_bound = &to_;
     if (steps == stepping::with_gaps) options_.max_skippable_internal_keys = skipped_entries_max;

@@ -16,6 +16,7 @@ constexpr std::size_t sample_records = 500;
 constexpr std::size_t sample_bytes = 128 << 10;
 // Reading so many bytes counts as one more record.
 constexpr std::size_t bytes_of_a_record = 512;
+constexpr std::size_t records_of_a_seek = 8;
 // A version has about so many bytes in the store beside its key and value.
 constexpr std::size_t stored_overhead_bytes = 56;
 
@@ -25,6 +26,18 @@ constexpr std::uint64_t urgent_rest_us_for_a_record = 250;
 
 }  // namespace
 
+void history_census::tally::add(std::uint64_t record_bytes) {
+  bytes += record_bytes;
+  ++records;
+}
+
+// Writes between two steps can make `some` the larger one.
+history_census::tally history_census::tally::without(const tally& some) const {
+  return {bytes - std::min(bytes, some.bytes), records - std::min(records, some.records)};
+}
+
+double history_census::tally::stored_bytes() const { return static_cast<double>(bytes + records * stored_overhead_bytes); }
+
 bool history_census::has_rules(const std::vector<routing::history_rule>& rules) const {
   return rules_.size() == rules.size() + 1 && std::equal(rules.begin(), rules.end(), rules_.begin() + 1,
                                                          [](const auto& a, const auto& b) { return a.prefix == b.prefix; });
@@ -32,6 +45,7 @@ bool history_census::has_rules(const std::vector<routing::history_rule>& rules) 
 
 void history_census::begin() {
   parts_.clear();
+  piece_.reset();
   counted_.assign(rules_.size(), {});
   const std::vector own_keys{range_of_prefix(std::string(routing::reserved_prefix))};
   for (std::size_t rule = 0; rule < rules_.size(); ++rule)
@@ -73,7 +87,8 @@ void history_census::finish(std::uint64_t now_ms) {
   usage_.clear();
   for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
     const auto& sums = counted_[rule];
-    usage_.push_back({rules_[rule].prefix, sums.live_bytes, whole(sums.history_bytes), whole(sums.disk_bytes)});
+    const auto history_bytes = whole(sums.history_bytes) + sums.unflushed_history_bytes;
+    usage_.push_back({rules_[rule].prefix, sums.live_bytes, history_bytes, whole(sums.disk_bytes)});
   }
   ended_ms_ = now_ms;
   has_seen_shortage_ = is_short_;
@@ -81,85 +96,141 @@ void history_census::finish(std::uint64_t now_ms) {
 }
 
 std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt) {
-  auto piece = parts_.back();
-  std::uint64_t live_bytes = 0;
-  std::uint64_t live_keys = 0;
+  const auto has_missed = [&] { return attempt != nullptr && attempt->has_missed(); };
+  if (!piece_) {
+    piece begun{.range = parts_.back().range};
+    if (auto damage = count_live(begun, now_ms, work)) return damage;
+    if (auto damage = take_sample(begun, work)) return damage;
+    if (!has_missed()) piece_ = std::move(begun);
+    return std::nullopt;
+  }
+  auto counted = *piece_;
+  const auto is_complete = count_unflushed(counted, now_ms, work);
+  if (!is_complete) return is_complete.error();
+  auto sums = counted_[parts_.back().rule];
+  if (*is_complete) add_history(counted, sums);
+  const bool have_files_changed = *is_complete && store_.file_bytes_of(counted.range) != counted.file_bytes;
+  if (has_missed()) return std::nullopt;
+  if (!*is_complete) {
+    piece_ = std::move(counted);
+    return std::nullopt;
+  }
+  // A flush between two steps takes versions out of the count, so another census has to follow.
+  is_changed_ |= have_files_changed;
+  counted_[parts_.back().rule] = sums;
+  piece_.reset();
+  if (counted.ends_part)
+    parts_.pop_back();
+  else
+    parts_.back().range.from = std::move(counted.range.to);
+  return std::nullopt;
+}
+
+// Also shortens the piece to the keys that one step can count.
+std::optional<error> history_census::count_live(piece& counted, std::uint64_t now_ms, std::size_t& work) {
   std::string last;
   std::size_t omitted_bytes = 0;
   const auto work_max = work + census_step_records;
   const auto count = [&](std::string_view key, const version* newest) {
     const auto read_bytes = newest != nullptr ? newest->value.size() : 0;
-    const auto value_bytes = read_bytes + omitted_bytes;
     work += 1 + read_bytes / bytes_of_a_record;
     if (newest != nullptr && newest->is_live(now_ms)) {
-      live_bytes += key.size() + value_bytes;
-      ++live_keys;
+      counted.live.add(key.size() + read_bytes + omitted_bytes);
       if (newest->expires_at_ms != 0) next_expiry_ms_ = std::min(next_expiry_ms_, newest->expires_at_ms);
     }
     if (work < work_max) return version_reader::step{};
     last = key;
     return version_reader::step{version_reader::walk::stop, {}};
   };
-  const key_walk asked{.range = piece.range,
+  const key_walk asked{.range = counted.range,
                        .visible = store_.applied_stamp(),
                        .live_at_ms = now_ms,
                        .cut = &last,
                        .omits_values = true,
                        .omitted_bytes = &omitted_bytes};
   if (auto damage = store_.walk_range(asked, count)) return damage;
-  if (last.empty()) {
-    // A seek costs as much as several records.
-    work += 8;
+  counted.ends_part = last.empty();
+  if (counted.ends_part) {
+    work += records_of_a_seek;
   } else {
     // The walk may have spent its time on records that it did not show.
     work = std::max(work, work_max);
-    piece.range.to = last + '\x01';
+    counted.range.to = last + '\x01';
   }
-  auto sums = counted_[piece.rule];
-  auto damage = add_history(piece, live_bytes, live_keys, work, sums);
-  if (damage || (attempt != nullptr && attempt->has_missed())) return damage;
-  counted_[piece.rule] = sums;
-  if (last.empty())
-    parts_.pop_back();
-  else
-    parts_.back().range.from = std::move(piece.range.to);
   return std::nullopt;
 }
 
-std::optional<error> history_census::add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys,
-                                                 std::size_t& work, rule_sums& sums) const {
-  std::uint64_t bytes = 0;
-  std::uint64_t records = 0;
+std::optional<error> history_census::take_sample(piece& counted, std::size_t& work) const {
+  auto& sample = counted.sample;
+  auto& end = counted.sample_end;
+  const auto take = [&](std::string_view key, const version& read) {
+    if (!counted.range.contains(key)) return false;
+    sample.add(key.size() + read.value.size());
+    if (sample.records < sample_records && sample.bytes < sample_bytes) return true;
+    end = version_position{std::string(key), read.revision, read.is_tombstone};
+    return false;
+  };
+  const version_position first{counted.range.from, std::numeric_limits<std::int64_t>::max(), true};
+  if (auto damage = store_.walk_versions(first, take, &end)) return damage;
+  work += sample.records + sample.bytes / bytes_of_a_record;
+  if (end && !counted.range.contains(end->key)) end.reset();
+  counted.file_bytes = store_.file_bytes_of(counted.range);
+  counted.unflushed_after = first;
+  return std::nullopt;
+}
+
+result<bool> history_census::count_unflushed(piece& counted, std::uint64_t now_ms, std::size_t& work) const {
+  const auto work_max = work + census_step_records;
+  const auto& sample_end = counted.sample_end;
+  auto last_key = counted.unflushed_after.key;
   std::optional<version_position> cut;
-  const auto sample = [&](std::string_view key, const version& read) {
-    if (!piece.range.contains(key)) return false;
-    bytes += key.size() + read.value.size();
-    if (++records < sample_records && bytes < sample_bytes) return true;
+  const auto count = [&](std::string_view key, const version& read) {
+    const auto bytes = key.size() + read.value.size();
+    const bool is_newest = counted.unflushed.records == 0 || key != last_key;
+    if (is_newest) last_key = key;
+    counted.unflushed.add(bytes);
+    if (is_newest && read.is_live(now_ms)) counted.unflushed_live.add(bytes);
+    if (!sample_end || key < sample_end->key || (key == sample_end->key && read.revision >= sample_end->revision))
+      counted.unflushed_sample.add(bytes);
+    work += 1 + bytes / bytes_of_a_record;
+    if (work < work_max) return true;
     cut = version_position{std::string(key), read.revision, read.is_tombstone};
     return false;
   };
-  const version_position first{piece.range.from, std::numeric_limits<std::int64_t>::max(), true};
-  if (auto damage = store_.walk_versions(first, sample, &cut)) return damage;
-  work += records + bytes / bytes_of_a_record;
-  const bool is_whole = !cut || !piece.range.contains(cut->key);
+  if (auto damage = store_.walk_unflushed(counted.unflushed_after, counted.range.to, count, cut)) return std::move(*damage);
+  work += records_of_a_seek;
+  if (!cut) return true;
+  work = std::max(work, work_max);
+  counted.unflushed_after = std::move(*cut);
+  return false;
+}
 
+void history_census::add_history(const piece& counted, rule_sums& sums) const {
+  // These two are in the files.
+  const auto live = counted.live.without(counted.unflushed_live);
+  const auto sample = counted.sample.without(counted.unflushed_sample);
+
+  const auto file_bytes = static_cast<double>(counted.file_bytes);
+  auto in_files = sample.records == 0 ? 0.0 : file_bytes;
+  if (in_files > 0 && counted.sample_end)
+    in_files = static_cast<double>(store_.file_bytes_of({counted.range.from, counted.sample_end->key + '\x01'}));
   // The bytes in the files for each stored byte. Removed versions that await a compaction would raise it above 1.
-  const auto file_bytes = static_cast<double>(store_.file_bytes_of(piece.range));
-  const auto sampled = static_cast<double>(bytes + records * stored_overhead_bytes);
-  const auto in_files =
-      is_whole ? file_bytes : static_cast<double>(store_.file_bytes_of({piece.range.from, cut->key + '\x01'}));
-  const auto packing = in_files > 0 && in_files < sampled ? in_files / sampled : 1.0;
-  const auto live = static_cast<double>(live_bytes + live_keys * stored_overhead_bytes);
-  // Live versions that are not in the files yet take nothing from the history of other pieces.
-  const auto disk_bytes = in_files > 0 ? file_bytes - live * packing : std::max(file_bytes - live, 0.0);
+  const auto packing = in_files > 0 && in_files < sample.stored_bytes() ? in_files / sample.stored_bytes() : 1.0;
+  const auto disk_bytes = file_bytes - live.stored_bytes() * packing;
+  // A piece whose compression is unknown takes nothing from the history of the others.
+  const auto known_disk_bytes = in_files > 0 ? disk_bytes : std::max(disk_bytes, 0.0);
+  sums.live_bytes += counted.live.bytes;
+  sums.disk_bytes += known_disk_bytes;
 
-  sums.live_bytes += live_bytes;
-  sums.disk_bytes += disk_bytes;
-  const auto seen = static_cast<double>(bytes) - static_cast<double>(live_bytes);
-  sums.history_bytes += is_whole       ? seen
-                        : records == 0 ? 0.0
-                                       : std::max(seen, disk_bytes / packing * static_cast<double>(bytes) / sampled);
-  return std::nullopt;
+  if (!counted.sample_end) {
+    sums.history_bytes += static_cast<double>(counted.sample.without(counted.live).bytes);
+    return;
+  }
+  sums.unflushed_history_bytes += counted.unflushed.without(counted.unflushed_live).bytes;
+  if (counted.sample.records == 0) return;
+  const auto seen = static_cast<double>(sample.bytes) - static_cast<double>(live.bytes);
+  sums.history_bytes +=
+      std::max(seen, known_disk_bytes / packing * static_cast<double>(counted.sample.bytes) / counted.sample.stored_bytes());
 }
 
 // The scope of a removed rule gets an entry without bytes, if it has lost more than the rule around it. That of internal keys

@@ -2,7 +2,8 @@
 //
 // Owned by the partition core of every replica, since each node reports on its own disk. Live bytes are summed over the present
 // keys. Reading all history would cost too much, so only the first versions of each piece are read. If there are more, the
-// history is estimated from the size of the files, assuming that the rest is compressed as well as that sample.
+// history is estimated from the size of the files, assuming that the rest is compressed as well as that sample. The versions in
+// the memtables are all read, because RocksDB's estimate of a small range there can be wrong by several times.
 //
 // A census begins only after a change or an expiry. It then rests in proportion to its work, so that its share of the time does
 // not grow with the store.
@@ -50,20 +51,43 @@ class history_census {
     std::uint64_t live_bytes = 0;
     double history_bytes = 0;
     double disk_bytes = 0;
+    std::uint64_t unflushed_history_bytes = 0;  // in addition to history_bytes
+  };
+  struct tally {
+    std::uint64_t bytes = 0;  // of the keys and values
+    std::uint64_t records = 0;
+
+    void add(std::uint64_t record_bytes);
+    tally without(const tally& some) const;
+    double stored_bytes() const;
+  };
+  // The first keys of the last part. Their unflushed versions may take several steps to count.
+  struct piece {
+    key_range range{};
+    bool ends_part = false;
+    tally live{}, sample{};
+    std::optional<version_position> sample_end{};  // nullopt: the sample has all versions
+    std::uint64_t file_bytes = 0;
+    version_position unflushed_after{};
+    tally unflushed{}, unflushed_live{}, unflushed_sample{};
   };
 
   bool has_rules(const std::vector<routing::history_rule>& rules) const;
   void begin();
-  // Counts the first keys of the last part, and takes them out of it.
+  // Begins a piece or continues it. A piece that is complete is taken out of its part.
   std::optional<error> count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
-  std::optional<error> add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys, std::size_t& work,
-                                   rule_sums& sums) const;
+  std::optional<error> count_live(piece& counted, std::uint64_t now_ms, std::size_t& work);
+  std::optional<error> take_sample(piece& counted, std::size_t& work) const;
+  // Returns whether it has reached the end of the piece.
+  result<bool> count_unflushed(piece& counted, std::uint64_t now_ms, std::size_t& work) const;
+  void add_history(const piece& counted, rule_sums& sums) const;
   void finish(std::uint64_t now_ms);
   void note_losses();
 
   const partition_store& store_;
   history_scopes rules_;     // only their prefixes
   std::vector<part> parts_;  // that the census under way has left
+  std::optional<piece> piece_;
   std::vector<rule_sums> counted_;
   std::vector<routing::history_usage> usage_;
   std::uint64_t work_ = 0;  // records read by the last census

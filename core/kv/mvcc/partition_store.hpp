@@ -112,6 +112,9 @@ class partition_store : public version_reader, public attemptable {
   using version_visitor = std::function<bool(std::string_view key, const version& v)>;
   virtual std::optional<error> walk_versions(const std::optional<version_position>& from, const version_visitor& visit,
                                              std::optional<version_position>* cut = nullptr) const = 0;
+  // The same for the versions that are not in the files yet, of keys below `to`. An empty `to` is no bound.
+  virtual std::optional<error> walk_unflushed(const version_position& from, const std::string& to, const version_visitor& visit,
+                                              std::optional<version_position>& cut) const = 0;
   // The same for the versions of one key.
   virtual std::optional<error> walk_history(const version_position& from, const version_visitor& visit) const = 0;
 
