@@ -56,10 +56,20 @@ void history_census::begin() {
   is_changed_ = false;
 }
 
+// A flush or a compaction changes the bytes on disk. During a census, a flush also takes versions out of the count.
+void history_census::look_at_files(std::uint64_t now_ms, const read_attempt* attempt) {
+  if (now_ms >= files_seen_ms_ && now_ms < files_seen_ms_ + census_rest_ms_min) return;
+  const auto bytes = store_.file_bytes_of({});
+  if (attempt != nullptr && attempt->has_missed()) return;
+  files_seen_ms_ = now_ms;
+  is_changed_ |= std::exchange(file_bytes_, bytes) != bytes;
+}
+
 std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short,
                                           const read_attempt* attempt) {
   const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
   if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
+  if (parts_.empty() && !is_changed_) look_at_files(now_ms, attempt);
   if (has_become_short || !has_rules(rules)) {
     rules_.assign(1, {});
     for (const auto& rule : rules) rules_.push_back({.prefix = rule.prefix});
@@ -109,14 +119,11 @@ std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size
   if (!is_complete) return is_complete.error();
   auto sums = counted_[parts_.back().rule];
   if (*is_complete) add_history(counted, sums);
-  const bool have_files_changed = *is_complete && store_.file_bytes_of(counted.range) != counted.file_bytes;
   if (has_missed()) return std::nullopt;
   if (!*is_complete) {
     piece_ = std::move(counted);
     return std::nullopt;
   }
-  // A flush between two steps takes versions out of the count, so another census has to follow.
-  is_changed_ |= have_files_changed;
   counted_[parts_.back().rule] = sums;
   piece_.reset();
   if (counted.ends_part)

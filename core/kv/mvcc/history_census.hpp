@@ -5,8 +5,8 @@
 // history is estimated from the size of the files, assuming that the rest is compressed as well as that sample. The versions in
 // the memtables are all read, because RocksDB's estimate of a small range there can be wrong by several times.
 //
-// A census begins only after a change or an expiry. It then rests in proportion to its work, so that its share of the time does
-// not grow with the store.
+// A census begins only after a write, an expiry or a change of the files. It then rests in proportion to its work, so that its
+// share of the time does not grow with the store.
 #pragma once
 
 #include <cstddef>
@@ -74,6 +74,7 @@ class history_census {
 
   bool has_rules(const std::vector<routing::history_rule>& rules) const;
   void begin();
+  void look_at_files(std::uint64_t now_ms, const read_attempt* attempt);
   // Begins a piece or continues it. A piece that is complete is taken out of its part.
   std::optional<error> count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
   std::optional<error> count_live(piece& counted, std::uint64_t now_ms, std::size_t& work);
@@ -92,6 +93,8 @@ class history_census {
   std::vector<routing::history_usage> usage_;
   std::uint64_t work_ = 0;  // records read by the last census
   std::uint64_t ended_ms_ = 0;
+  std::uint64_t file_bytes_ = 0;  // of the whole partition, at files_seen_ms_
+  std::uint64_t files_seen_ms_ = 0;
   std::uint64_t next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
   bool is_changed_ = true;
   bool has_news_ = false;

@@ -110,6 +110,15 @@ CAF_TEST(new keys of different sizes have no history) {
   CAF_CHECK_EQUAL(count().history_bytes, 0u);
 }
 
+CAF_TEST(the bytes on disk follow a flush without a further write) {
+  for (int round = 0; round < 2; ++round)
+    for (int number = 0; number < 200; ++number) write(number, 100);
+  CAF_CHECK_EQUAL(count().disk_bytes, 0u);
+  flush();
+  CAF_CHECK(step());
+  CAF_CHECK_GREATER(census.usage().front().disk_bytes, history_bytes / 2);
+}
+
 CAF_TEST(a census that a flush has interrupted is repeated) {
   for (int i = 0; i < 10'000; ++i) write(0, 500);
   store->write_out();
