@@ -10,8 +10,8 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 include(CheckSourceCompiles)
 check_source_compiles(CXX "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" KAHUNA_HAS_GCC_16)
 if(NOT KAHUNA_HAS_GCC_16)
-  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} does not have the standard library of GCC 16. "
-    "Put GCC 16 or later first in the PATH, and delete ${CMAKE_BINARY_DIR}.")
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is older than GCC 16, or uses an older GCC's standard library. "
+    "Put GCC 16 or later first in the PATH, unset CXX if it names another compiler, and delete ${CMAKE_BINARY_DIR}.")
 endif()
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

@@ -122,7 +122,7 @@ configure() {
   grep -qs '^KAHUNA_HAS_GCC_16:INTERNAL=1' "build/$preset/CMakeCache.txt" || rm -rf "build/$preset"/{CMakeCache.txt,CMakeFiles}
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
   if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
-  output=$(cmake --preset "$preset" "$@" 2>&1) || { printf '%s\n' "$output" >&2; tell_requirements; die 1 "configuring failed"; }
+  output=$(cmake --preset "$preset" "$@" 2>&1) || { tell_requirements; printf '%s\n' "$output" >&2; die 1 "configuring failed"; }
 }
 
 # build DIRECTORY [TARGET…]: compiler's words go to standard error.
