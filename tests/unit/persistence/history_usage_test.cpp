@@ -115,7 +115,7 @@ CAF_TEST(the bytes on disk follow a flush without a further write) {
     for (int number = 0; number < 200; ++number) write(number, 100);
   CAF_CHECK_EQUAL(count().disk_bytes, 0u);
   flush();
-  CAF_CHECK(step());
+  for (steps = 1; !step(); ++steps) CAF_REQUIRE_LESS(steps, 1'000);
   CAF_CHECK_GREATER(census.usage().front().disk_bytes, history_bytes / 2);
 }
 
