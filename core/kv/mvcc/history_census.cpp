@@ -67,9 +67,11 @@ void history_census::look_at_files(std::uint64_t now_ms, const read_attempt* att
 
 std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short,
                                           const read_attempt* attempt) {
+  // A census must begin with a known size, or its end would be taken for a change.
+  if (parts_.empty()) look_at_files(now_ms, attempt);
+  if (attempt != nullptr && attempt->has_missed()) return std::nullopt;
   const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
   if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
-  if (parts_.empty() && !is_changed_) look_at_files(now_ms, attempt);
   if (has_become_short || !has_rules(rules)) {
     rules_.assign(1, {});
     for (const auto& rule : rules) rules_.push_back({.prefix = rule.prefix});

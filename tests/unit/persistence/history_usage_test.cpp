@@ -119,6 +119,13 @@ CAF_TEST(the bytes on disk follow a flush without a further write) {
   CAF_CHECK_GREATER(census.usage().front().disk_bytes, history_bytes / 2);
 }
 
+CAF_TEST(files that were there before are counted only once) {
+  for (int number = 0; number < 200; ++number) write(number, 100);
+  flush();
+  count();
+  for (int i = 0; i < 20; ++i) CAF_CHECK(!step());
+}
+
 CAF_TEST(a census that a flush has interrupted is repeated) {
   for (int i = 0; i < 10'000; ++i) write(0, 500);
   store->write_out();
