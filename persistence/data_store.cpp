@@ -110,7 +110,7 @@ void data_store::erase_old_changes() {
 }
 
 std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
-  return store_->file_bytes_of({{prefix() + keys.from, keys.to.empty() ? range_of_prefix(prefix()).to : prefix() + keys.to}});
+  return store_->file_bytes_of({stored_range(prefix(), keys)});
 }
 
 void data_store::store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) {

@@ -317,12 +317,8 @@ class data_store::walker {
     return found;
   }
 
-  key_range stored_keys() const {
-    return {prefix_ + keys_.from, keys_.to.empty() ? range_of_prefix(prefix_).to : prefix_ + keys_.to};
-  }
-
   void open() {
-    const auto stored = stored_keys();
+    const auto stored = stored_range(prefix_, keys_);
     cursor_ = is_one_key() ? store_.cursor_for(keys_.from)
                            : store_.unwritten_.cursor(family::main, stored, reading::often, stepping::with_gaps);
     asked_.is_reversed ? cursor_->seek_before(stored.to) : cursor_->seek(stored.from);
@@ -388,8 +384,7 @@ std::optional<error> data_store::walk_versions(const std::optional<kv::version_p
 
 std::optional<error> data_store::walk_unflushed(const kv::version_position& from, const std::string& to,
                                                 const version_visitor& visit, std::optional<kv::version_position>& cut) const {
-  auto range = range_of_prefix(prefix());
-  if (!to.empty()) range.to = prefix() + to;
+  const auto range = stored_range(prefix(), {"", to});
   return walk_after(from, *unwritten_.cursor(family::main, range, reading::unflushed, stepping::with_gaps), visit, &cut);
 }
 

@@ -43,6 +43,10 @@ std::uint64_t read_be64(const char* bytes) {
   return take_number(from, 8);
 }
 
+key_range stored_range(const std::string& prefix, const key_range& keys) {
+  return {prefix + keys.from, keys.to.empty() ? range_of_prefix(prefix).to : prefix + keys.to};
+}
+
 std::string printable(std::string_view key) {
   static constexpr char digits[] = "0123456789abcdef";
   std::string out;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "core/base/errc.hpp"
+#include "core/base/key_range.hpp"
 #include "messages/codec/codec.hpp"
 
 namespace kahuna::persistence {
@@ -59,6 +60,9 @@ result<std::optional<T>> find_record(const Source& source, Family family, std::s
 void append_be32(std::string& out, std::uint32_t n);
 void append_be64(std::string& out, std::uint64_t n);
 std::uint64_t read_be64(const char* bytes);
+
+// The range in the store of keys that are stored after `prefix`.
+key_range stored_range(const std::string& prefix, const key_range& keys);
 
 // Printable form of a key in a message: what is not printable ASCII as \xHH.
 std::string printable(std::string_view key);

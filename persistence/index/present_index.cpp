@@ -249,16 +249,12 @@ present_index::reader::reader(const present_index& index, const key_range& keys,
     : index_(index),
       is_reversed_(asked.is_reversed),
       value_bytes_max_(asked.omits_values ? 0 : SIZE_MAX),
-      cursor_(index.unwritten_.cursor(family::index, stored_range(keys), reading::often, stepping::with_gaps)) {
+      cursor_(
+          index.unwritten_.cursor(family::index, stored_range(index.rows_prefix_, keys), reading::often, stepping::with_gaps)) {
   if (is_by_view(index.departed_upto_, asked.visible, *asked.live_at_ms)) return;
   for (const auto& [key, absent_from] : index.departed_)
     if (!is_by_view(absent_from, asked.visible, *asked.live_at_ms) && keys.contains(key)) departed_.emplace_back(key);
   is_reversed_ ? std::sort(departed_.begin(), departed_.end()) : std::sort(departed_.rbegin(), departed_.rend());
-}
-
-key_range present_index::reader::stored_range(const key_range& keys) const {
-  const auto& prefix = index_.rows_prefix_;
-  return {prefix + keys.from, keys.to.empty() ? range_of_prefix(prefix).to : prefix + keys.to};
 }
 
 result<const present_index::reader::place*> present_index::reader::next(const key_range& left) {
@@ -276,7 +272,7 @@ result<const present_index::reader::place*> present_index::reader::next(const ke
 }
 
 std::optional<error> present_index::reader::move(const key_range& left) {
-  auto passed = stored_range(left);
+  auto passed = stored_range(index_.rows_prefix_, left);
   auto sought = passed;
   const bool has_jumped = index_.erased_.narrow(sought, is_reversed_);
   if (has_jumped) KAHUNA_SOMETIMES("index.erased_rows_jumped_over");

@@ -205,7 +205,6 @@ class present_index::reader {
   bool is_spent() const { return cursor_->is_spent(); }
 
  private:
-  key_range stored_range(const key_range& keys) const;
   std::optional<error> move(const key_range& left);
   std::optional<error> take_row();
 

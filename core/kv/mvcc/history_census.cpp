@@ -24,6 +24,8 @@ constexpr std::uint64_t census_rest_ms_min = 2'000;
 constexpr std::uint64_t rest_us_for_a_record = 10'000;
 constexpr std::uint64_t urgent_rest_us_for_a_record = 250;
 
+bool has_missed(const read_attempt* attempt) { return attempt != nullptr && attempt->has_missed(); }
+
 }  // namespace
 
 void history_census::tally::add(std::uint64_t record_bytes) {
@@ -43,7 +45,14 @@ bool history_census::has_rules(const std::vector<routing::history_rule>& rules) 
                                                          [](const auto& a, const auto& b) { return a.prefix == b.prefix; });
 }
 
+bool history_census::is_due(std::uint64_t now_ms) const {
+  const auto rest_ms = work_ * (is_short_ ? urgent_rest_us_for_a_record : rest_us_for_a_record) / 1'000;
+  const bool has_rested = now_ms >= ended_ms_ + std::max(rest_ms, census_rest_ms_min) || now_ms < ended_ms_;
+  return parts_.empty() && has_rested && (is_changed_ || next_expiry_ms_ <= now_ms);
+}
+
 void history_census::begin() {
+  file_bytes_.reset();
   parts_.clear();
   piece_.reset();
   counted_.assign(rules_.size(), {});
@@ -58,33 +67,31 @@ void history_census::begin() {
 
 // A flush or a compaction changes the bytes on disk. During a census, a flush also takes versions out of the count.
 void history_census::look_at_files(std::uint64_t now_ms, const read_attempt* attempt) {
-  if (now_ms >= files_seen_ms_ && now_ms < files_seen_ms_ + census_rest_ms_min) return;
   const auto bytes = store_.file_bytes_of({});
-  if (attempt != nullptr && attempt->has_missed()) return;
+  if (has_missed(attempt)) return;
   files_seen_ms_ = now_ms;
-  is_changed_ |= std::exchange(file_bytes_, bytes) != bytes;
+  if (!file_bytes_) file_bytes_ = bytes;
+  is_changed_ |= bytes != *file_bytes_;
 }
 
 std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short,
                                           const read_attempt* attempt) {
-  // A census must begin with a known size, or its end would be taken for a change.
-  if (parts_.empty()) look_at_files(now_ms, attempt);
-  if (attempt != nullptr && attempt->has_missed()) return std::nullopt;
   const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
   if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
   if (has_become_short || !has_rules(rules)) {
     rules_.assign(1, {});
     for (const auto& rule : rules) rules_.push_back({.prefix = rule.prefix});
     begin();
-  } else if (parts_.empty() && (is_changed_ || next_expiry_ms_ <= now_ms)) {
-    const auto rest_ms = work_ * (is_short ? urgent_rest_us_for_a_record : rest_us_for_a_record) / 1'000;
-    if (now_ms >= ended_ms_ + std::max(rest_ms, census_rest_ms_min) || now_ms < ended_ms_) begin();
+  } else if (is_due(now_ms)) {
+    begin();
   }
+  const bool has_just_looked = now_ms >= files_seen_ms_ && now_ms < files_seen_ms_ + census_rest_ms_min;
+  if (!file_bytes_ || (parts_.empty() && !is_changed_ && !has_just_looked)) look_at_files(now_ms, attempt);
   std::size_t work = 0;
-  while (!parts_.empty() && work < (is_short ? urgent_step_records : census_step_records)) {
+  while (file_bytes_ && !parts_.empty() && work < (is_short ? urgent_step_records : census_step_records)) {
     auto with_piece = work;
-    auto damage = count_piece(now_ms, with_piece, attempt);
-    if (attempt != nullptr && attempt->has_missed()) break;
+    auto damage = piece_ ? continue_piece(now_ms, with_piece, attempt) : begin_piece(now_ms, with_piece, attempt);
+    if (has_missed(attempt)) break;
     work = with_piece;
     if (damage) return damage;
     if (parts_.empty()) finish(now_ms);
@@ -107,21 +114,21 @@ void history_census::finish(std::uint64_t now_ms) {
   has_news_ = true;
 }
 
-std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt) {
-  const auto has_missed = [&] { return attempt != nullptr && attempt->has_missed(); };
-  if (!piece_) {
-    piece begun{.range = parts_.back().range};
-    if (auto damage = count_live(begun, now_ms, work)) return damage;
-    if (auto damage = take_sample(begun, work)) return damage;
-    if (!has_missed()) piece_ = std::move(begun);
-    return std::nullopt;
-  }
+std::optional<error> history_census::begin_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt) {
+  piece begun{.range = parts_.back().range};
+  if (auto damage = count_live(begun, now_ms, work)) return damage;
+  if (auto damage = take_sample(begun, work)) return damage;
+  if (!has_missed(attempt)) piece_ = std::move(begun);
+  return std::nullopt;
+}
+
+std::optional<error> history_census::continue_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt) {
   auto counted = *piece_;
   const auto is_complete = count_unflushed(counted, now_ms, work);
   if (!is_complete) return is_complete.error();
   auto sums = counted_[parts_.back().rule];
   if (*is_complete) add_history(counted, sums);
-  if (has_missed()) return std::nullopt;
+  if (has_missed(attempt)) return std::nullopt;
   if (!*is_complete) {
     piece_ = std::move(counted);
     return std::nullopt;

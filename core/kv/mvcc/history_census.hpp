@@ -73,10 +73,12 @@ class history_census {
   };
 
   bool has_rules(const std::vector<routing::history_rule>& rules) const;
+  bool is_due(std::uint64_t now_ms) const;
   void begin();
+  // These three change nothing if `attempt` misses. A piece that is complete is taken out of its part.
   void look_at_files(std::uint64_t now_ms, const read_attempt* attempt);
-  // Begins a piece or continues it. A piece that is complete is taken out of its part.
-  std::optional<error> count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
+  std::optional<error> begin_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
+  std::optional<error> continue_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
   std::optional<error> count_live(piece& counted, std::uint64_t now_ms, std::size_t& work);
   std::optional<error> take_sample(piece& counted, std::size_t& work) const;
   // Returns whether it has reached the end of the piece.
@@ -93,7 +95,7 @@ class history_census {
   std::vector<routing::history_usage> usage_;
   std::uint64_t work_ = 0;  // records read by the last census
   std::uint64_t ended_ms_ = 0;
-  std::uint64_t file_bytes_ = 0;  // of the whole partition, at files_seen_ms_
+  std::optional<std::uint64_t> file_bytes_;  // of the whole partition, when the last census began to read
   std::uint64_t files_seen_ms_ = 0;
   std::uint64_t next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
   bool is_changed_ = true;

@@ -10,32 +10,13 @@
 #include "persistence/memory_store.hpp"
 #include "persistence/record.hpp"
 #include "tests/support/stored_windows.hpp"
+#include "tests/support/measured_store.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
 using kv::version;
 
 namespace {
-
-// Has 1,000 bytes in files for each range that is measured.
-struct measured_store final : ordered_store {
-  std::unique_ptr<store_batch> make_batch() override { return memory.make_batch(); }
-  std::optional<error> write(store_batch& batch, persistence::sync s) override { return memory.write(batch, s); }
-  result<std::optional<std::string>> get(family f, std::string_view key) const override { return memory.get(f, key); }
-  std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
-    return memory.cursor(f, std::move(range), how, steps);
-  }
-  std::optional<error> flush() override { return memory.flush(); }
-  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
-    ++measurements;
-    return 1'000 * ranges.size();
-  }
-  void note_erased(key_range, std::uint64_t bytes) override { erased_bytes += bytes; }
-
-  memory_store memory;
-  mutable std::size_t measurements = 0;
-  std::uint64_t erased_bytes = 0;
-};
 
 struct fixture {
   fixture() { reopen(); }
@@ -99,7 +80,7 @@ CAF_TEST(the newest version is found and the history is kept) {
 
 CAF_TEST(replaced records of locks are measured by samples and collected history in full) {
   for (const auto& [key, measurements] : {std::pair(kv::lock_key("a"), 70u), std::pair(std::string("a"), 1'120u)}) {
-    const auto measured = std::make_shared<measured_store>();
+    const auto measured = std::make_shared<testing::measured_store>();
     store = *data_store::open(measured, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); });
     for (std::int64_t revision = 1; revision <= 1'120; ++revision) {
       const std::vector<kv::mutation> written{{key, made(revision, "v")}};

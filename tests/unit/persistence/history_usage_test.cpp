@@ -8,6 +8,7 @@
 #include "core/kv/mvcc/history_census.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
+#include "tests/support/measured_store.hpp"
 #include "tests/support/process.hpp"
 
 using namespace kahuna;
@@ -72,6 +73,31 @@ struct measured_history {
   int steps = 0;
 };
 
+// Has 2,000 keys, so that a census rests for more than 20 seconds.
+struct measured_files {
+  measured_files() {
+    const auto stamp = timestamp_at(now_ms);
+    std::vector<kv::mutation> mutations;
+    for (int i = 0; i < 2'000; ++i) mutations.push_back({measured_history::key_of(i), {0, false, stamp, stamp, 0, "v"}});
+    store->apply({log_index{1}, stamp, &mutations});
+  }
+
+  // Returns how many censuses have ended.
+  int run(kv::history_census& census, int seconds) {
+    int ended = 0;
+    for (int i = 0; i < seconds; ++i) {
+      const read_attempt attempt(*store);
+      CAF_REQUIRE(!census.step({}, now_ms += 1'000, false, &attempt));
+      ended += census.take_news() ? 1 : 0;
+    }
+    return ended;
+  }
+
+  std::shared_ptr<testing::measured_store> disk = std::make_shared<testing::measured_store>();
+  std::unique_ptr<data_store> store = *data_store::open(disk, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); });
+  std::uint64_t now_ms = 1'000;
+};
+
 }  // namespace
 
 CAF_TEST_FIXTURE_SCOPE(history_usage_tests, measured_history)
@@ -134,6 +160,34 @@ CAF_TEST(a census that a flush has interrupted is repeated) {
   for (int i = 0; i < 20; ++i) step();
   CAF_CHECK_LESS(error_of(census.usage().front()), 0.1);
   for (int i = 0; i < 20; ++i) CAF_CHECK(!step());
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST_FIXTURE_SCOPE(file_size_tests, measured_files)
+
+CAF_TEST(the files are measured every two seconds until a write makes a census due) {
+  kv::history_census census(*store);
+  CAF_REQUIRE_EQUAL(run(census, 6), 1);
+  disk->measurements = 0;
+  CAF_CHECK_EQUAL(run(census, 6), 0);
+  CAF_CHECK_EQUAL(disk->measurements, 3u);
+  census.note_changed();
+  CAF_CHECK_EQUAL(run(census, 6), 0);
+  CAF_CHECK_EQUAL(disk->measurements, 3u);
+  CAF_CHECK_EQUAL(run(census, 200), 1);
+}
+
+CAF_TEST(a measurement that misses changes no count and causes no further census) {
+  kv::history_census undisturbed(*store);
+  CAF_REQUIRE_EQUAL(run(undisturbed, 10), 1);
+  for (auto missed = disk->measurements; missed > 0; --missed) {
+    disk->measurements = 0;
+    disk->missed_measurement = missed;
+    kv::history_census census(*store);
+    CAF_CHECK_EQUAL(run(census, 200), 1);
+    CAF_CHECK(census.usage() == undisturbed.usage());
+  }
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
