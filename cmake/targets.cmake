@@ -4,10 +4,16 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE_PROGRAM ccache)
 endif()
 if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  # A profile is bound to the spelling of each path. ccache would shorten the paths of the build that records it, but not
+  # those of the build that uses it, which it cannot cache.
+  set(ccache_base "")
+  if(NOT KAHUNA_PROFILE)
+    set(ccache_base ${PROJECT_SOURCE_DIR})
+  endif()
   # ccache's manual asks for this sloppiness with precompiled headers. The other settings let all trees on a machine share their objects.
   set(CMAKE_CXX_COMPILER_LAUNCHER
     ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_PCH_EXTSUM=1 ${CCACHE_PROGRAM})
+    CCACHE_BASEDIR=${ccache_base} CCACHE_PCH_EXTSUM=1 ${CCACHE_PROGRAM})
   add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # CMake would also name the header itself, in a way in which ccache keeps its absolute path.
