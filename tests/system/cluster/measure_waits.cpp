@@ -125,7 +125,8 @@ class stage {
     const auto disk = [this](const std::string& name, const std::string& how) {
       return event{name,
                    [this, how](int leader, int) { std::ofstream(switch_of(how)) << '/' + nodes_.node_name(leader) + '/'; },
-                   [this, how](int, int) { std::filesystem::remove(switch_of(how)); }};
+                   [this, how](int, int) { std::filesystem::remove(switch_of(how)); },
+                   [this] { forget_failures(); }};
     };
     return {
         {"leaders spread", [this](int, int) { place_leaders("spread"); }, [this](int, int) { place_leaders("auto"); }},
@@ -196,6 +197,12 @@ class stage {
     };
     KAHUNA_CHECK(eventually(timeout, has_moved, milliseconds(100)), how);
     if (how != "spread") settle();
+  }
+
+  // A leader on a slow disk does not hand over to nodes that have failed in the last rounds.
+  void forget_failures() {
+    for (int node = 1; node <= nodes_.size(); ++node) nodes_.stop(node);
+    settle();
   }
 
   void settle() {
