@@ -125,8 +125,7 @@ class stage {
     const auto disk = [this](const std::string& name, const std::string& how) {
       return event{name,
                    [this, how](int leader, int) { std::ofstream(switch_of(how)) << '/' + nodes_.node_name(leader) + '/'; },
-                   [this, how](int, int) { std::filesystem::remove(switch_of(how)); },
-                   [this] { forget_failures(); }};
+                   [this, how](int, int) { std::filesystem::remove(switch_of(how)); }, [this] { forget_failures(); }};
     };
     return {
         {"leaders spread", [this](int, int) { place_leaders("spread"); }, [this](int, int) { place_leaders("auto"); }},
