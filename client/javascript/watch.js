@@ -244,7 +244,7 @@ export function startWatch(core, options, convert) {
     things, state, timeout,
     since: since === null ? null : String(checkExact('since', since)),
     query: { previous, latest, ephemeral, etcd, limit, for: duration },
-    // Older nodes refuse this parameter.
+    // A program that wants to know when the watch is cut off learns it sooner.
     heartbeat: waiting ? shortHeartbeat : undefined,
   };
   return new Watch(new Inbox(core, wanted, { current, waiting, signal }), convert);

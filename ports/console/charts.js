@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{from: number, interval_ms: number, reads: number[], writes: number[], errors: number[], retries: number[],
- *   median_ms: (number | null)[], p99_ms: (number | null)[], missing: string[]}} Activity
+ *   median_ms: (number | null)[], p99_ms: (number | null)[]}} Activity
  * @typedef {{label: string, colour: string, values: (number | null)[]}} Curve `colour` names a class and a variable of style.css.
  */
 
@@ -120,15 +120,12 @@ function chartWithLegend(activity, title, name, unit, curves) {
 /** @param {Activity | undefined} activity @returns {any} */
 export function chartsView(activity) {
   if (!activity) return null;
-  return [
-    activity.missing.length > 0 ? m('p.warn', `The charts lack the requests to ${activity.missing.join(', ')}, because of an older release.`) : null,
-    m('.charts', [
-      rateChart(activity, 'Reads', 'read', 'accent'),
-      rateChart(activity, 'Writes', 'write', 'good'),
-      chartWithLegend(activity, 'Latency in ms', 'latency', 'ms', [{ label: 'median', colour: 'accent', values: activity.median_ms },
-        { label: '99th percentile', colour: 'warn', values: activity.p99_ms }]),
-      chartWithLegend(activity, 'Errors per second', 'errors', 'per second', [{ label: 'failed', colour: 'bad', values: ratesOf(activity, 'errors') },
-        { label: 'unavailable', colour: 'warn', values: ratesOf(activity, 'retries') }]),
-    ]),
-  ];
+  return m('.charts', [
+    rateChart(activity, 'Reads', 'read', 'accent'),
+    rateChart(activity, 'Writes', 'write', 'good'),
+    chartWithLegend(activity, 'Latency in ms', 'latency', 'ms', [{ label: 'median', colour: 'accent', values: activity.median_ms },
+      { label: '99th percentile', colour: 'warn', values: activity.p99_ms }]),
+    chartWithLegend(activity, 'Errors per second', 'errors', 'per second', [{ label: 'failed', colour: 'bad', values: ratesOf(activity, 'errors') },
+      { label: 'unavailable', colour: 'warn', values: ratesOf(activity, 'retries') }]),
+  ]);
 }

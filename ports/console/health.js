@@ -1,14 +1,9 @@
 // The state of the cluster, which all views share.
 
-import { InvalidArgument } from './client/errors.js';
 import { contact } from './contact.js';
 import { Load } from './load.js';
 import { pageLink } from './manual.js';
 import { ask, read } from './server.js';
-
-/** @param {boolean} activity @returns {Promise<object>} Behind a proxy, an older node may answer, which refuses the parameter. */
-const readStatus = activity => ask('v1/status', { query: { activity } })
-  .catch(error => (activity && error instanceof InvalidArgument ? ask('v1/status') : Promise.reject(error)));
 
 export const health = {
   load: new Load(),
@@ -17,7 +12,8 @@ export const health = {
 
   async look() {
     const known = this.caller.readAt !== null && !this.load.error;
-    await Promise.all([this.load.run(() => readStatus(this.wantsActivity)), known || this.caller.run(() => read(['whoami']))]);
+    const readStatus = () => ask('v1/status', { query: { activity: this.wantsActivity } });
+    await Promise.all([this.load.run(readStatus), known || this.caller.run(() => read(['whoami']))]);
   },
 
   /** @returns {string} The title of the page, which shows in its tab whether the cluster needs a look. */

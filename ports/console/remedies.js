@@ -5,7 +5,7 @@
 
 /**
  * The remedy and the page for each kind of warning, from the most urgent kind to the least. A line without a kind has that of
- * its name. Older releases report their troubles without a kind.
+ * its name.
  * @type {Map<string, [string, string]>}
  */
 export const remedies = new Map([
@@ -62,8 +62,8 @@ const causesOf = {
 };
 
 /** @param {object} status @param {boolean} isOpen @returns {{kind: string, text: string}[]} */
-function findings({ lines = [], verdict, mode, moving_to: movingTo, moved_to: movedTo }, isOpen) {
-  const found = lines.filter(line => line.warns).map(({ name, text, kind = name === 'access' ? 'open' : name }) =>
+function findings({ lines, verdict, mode, moving_to: movingTo, moved_to: movedTo }, isOpen) {
+  const found = lines.filter(line => line.warns).map(({ name, text, kind = name }) =>
     ({ kind: remedies.has(kind) ? kind : 'trouble', text: ['trouble', 'access'].includes(name) ? text : `${name}: ${text}` }));
   if (movingTo || movedTo || mode?.startsWith('closed')) found.push({ kind: 'move', text: verdict });
   if (isOpen && !found.some(({ kind }) => ['open', 'also plain'].includes(kind)))
@@ -73,7 +73,7 @@ function findings({ lines = [], verdict, mode, moving_to: movingTo, moved_to: mo
 
 /**
  * Returns one warning for each cause, the most urgent one first. Lines that a cause explains are its effects.
- * @param {{lines?: Line[], verdict: string}} status The answer of /v1/status.
+ * @param {{lines: Line[], verdict: string}} status The answer of /v1/status.
  * @param {boolean} [isOpen] Whether this node serves requests that name no user. @returns {Warning[]}
  */
 export function warningsOf(status, isOpen = false) {

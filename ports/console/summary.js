@@ -68,7 +68,7 @@ export function summaryView(status, staleSince, isOpen) {
     return [m('.sheet', m('.verdict', ['The present state is unknown. At ', moment(staleSince), ` the cluster was ${status.health}.`]))];
   const look = { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health];
   const warnings = warningsOf(status, isOpen).map(warningView);
-  const progress = (status.lines ?? []).filter(({ name }) => name === 'progress').map(({ text }) => m('li', text));
+  const progress = status.lines.filter(({ name }) => name === 'progress').map(({ text }) => m('li', text));
   return [
     m('.sheet', [
       m('.verdict', { class: look }, status.verdict.replace('see above', 'see below')),
@@ -80,7 +80,7 @@ export function summaryView(status, staleSince, isOpen) {
 }
 
 /** @param {object} status @returns {object[]} The lines of `status`, without those that have a view of their own. */
-export function linesView({ lines = [] }) {
+export function linesView({ lines }) {
   const shown = lines.filter(({ name }) => !['nodes', 'partitions', 'history', 'progress', 'trouble'].includes(name));
   return [m('h2', 'Status'), m('dl.sheet.lines', shown.map(({ name, text, warns }) => [m('dt', name), m(warns ? 'dd.warn' : 'dd', text)]))];
 }

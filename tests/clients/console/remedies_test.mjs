@@ -37,9 +37,9 @@ const anchors = (...given) => warnings(...given).map(({ page }) => page.split('#
 
 test('the kind chooses the remedy whatever the words are, and the worst comes first', () => {
   const lines = [['access', 'open: …', 'open'], ['trouble', 'n1: the disk is full', 'clock'], ['trouble', 'n1: in other words', 'disk'],
-    ['trouble', 'n1: of an older release'], ['new', 'of a later release', 'constructor']];
+    ['trouble', 'n1: of an unknown kind', 'weather'], ['new', 'of a later release', 'constructor']];
   assert.deepEqual(anchors(lines), ['a-disk-fills-up', 'a-clock-is-wrong', 'messages-in-the-log', 'securing-an-open-cluster']);
-  assert.deepEqual(warnings(lines)[2].texts, ['n1: of an older release', 'new: of a later release']);
+  assert.deepEqual(warnings(lines)[2].texts, ['n1: of an unknown kind', 'new: of a later release']);
   assert.deepEqual(anchors([], { moving_to: 'standby:4870' }), ['a-planned-move']);
   assert.deepEqual(warningsOf({ lines: [{ name: 'nodes', text: '3 of 3 alive', warns: false }], verdict: 'healthy' }), []);
 });
