@@ -211,7 +211,7 @@ export class Client {
   }
 
   /**
-   * @param {string} key @param {Api.Value} value @param {Api.KeepOptions} [options] @param {never[]} surplus
+   * @param {string} key @param {Api.Value} value @param {Api.Cancellable} [options] @param {never[]} surplus
    * @returns {Promise<Api.Kept>}
    */
   async keep(key, value, options, ...surplus) {

@@ -167,11 +167,6 @@ export interface SessionOptions extends Cancellable {
   ttl?: number;
 }
 
-export interface KeepOptions extends Cancellable {
-  /** @deprecated The keys of sessions are persistent, so `true` is refused. */
-  ephemeral?: boolean;
-}
-
 export interface SessionsOptions extends RequestOptions {
   prefix?: string;
 }
@@ -361,8 +356,6 @@ export class Held {
 export class Kept {
   readonly key: string;
   readonly value: Uint8Array;
-  /** @deprecated It is never true. */
-  readonly ephemeral: boolean | undefined;
   /** Deletes the key, unless another program has set it since. */
   end(options?: Cancellable): Promise<void>;
   toJSON(): Record<string, unknown>;
@@ -449,7 +442,7 @@ export class Client {
   /** Opens another session. When it ends, or was not renewed for `ttl`, its locks are released and its keys deleted. */
   session(options?: SessionOptions): Promise<Session>;
   /** Sets a key that exists as long as this program runs. */
-  keep(key: string, value: Value, options?: KeepOptions): Promise<Kept>;
+  keep(key: string, value: Value, options?: Cancellable): Promise<Kept>;
   /** Returns the locks that are held or claimed, in the order of their names. */
   locks(options?: LocksOptions): Promise<LockState[]>;
   /** Returns the open sessions of all clients, oldest first. With `prefix`, only those with keys or locks under it. */

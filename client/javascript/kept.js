@@ -8,7 +8,7 @@
 import { Entry, jsonOf, toBytes } from './answers.js';
 import { optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { Cleanup } from './cleanup.js';
-import { InvalidArgument, Lost, isLostAtNode, mayBeApplied } from './errors.js';
+import { Lost, isLostAtNode, mayBeApplied } from './errors.js';
 import { writeKey } from './keys.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
@@ -152,13 +152,12 @@ class Keeper {
 export class Kept {
   #keeper;
 
-  /** @param {Keeper} keeper @param {boolean | undefined} ephemeral */
-  constructor(keeper, ephemeral) {
+  /** @param {Keeper} keeper */
+  constructor(keeper) {
     this.#keeper = keeper;
     this.key = keeper.key;
     /** @type {Uint8Array} */
     this.value = keeper.value;
-    this.ephemeral = ephemeral;
   }
 
   /** @param {Api.Cancellable} [options] */
@@ -190,10 +189,9 @@ export class KeptKeys {
     this.#own = own;
   }
 
-  /** @param {string} key @param {Api.Value} value @param {Api.KeepOptions} options */
-  async keep(key, value, { ephemeral, signal, ...others }) {
+  /** @param {string} key @param {Api.Value} value @param {Api.Cancellable} options */
+  async keep(key, value, { signal, ...others }) {
     refuseUnknown(others);
-    if (ephemeral) throw new InvalidArgument('an ephemeral key cannot belong to a session; leave ephemeral out, or set() it with expires');
     pathOf('keys', key);
     signal?.throwIfAborted();
     const keeper = new Keeper(this.#core, this.#own, key, toBytes(value));
@@ -202,6 +200,6 @@ export class KeptKeys {
     this.#keepers.get(key)?.forsake();
     this.#keepers.set(key, keeper);
     onAbort(keeper.stopped, () => this.#keepers.delete(key));
-    return new Kept(keeper, ephemeral);
+    return new Kept(keeper);
   }
 }

@@ -257,9 +257,9 @@ class Client:
         """The open sessions of all clients, oldest first. With `prefix`, only those with keys or locks under it."""
         return run(self._work.sessions(prefix))
 
-    def keep(self, key: str, value: Value, *, ephemeral: bool = False) -> BlockingKept:
-        """Sets a key that exists as long as this program runs. It cannot be `ephemeral`."""
-        return BlockingKept(run(self._work.keep(key, value, ephemeral=ephemeral)))
+    def keep(self, key: str, value: Value) -> BlockingKept:
+        """Sets a key that exists as long as this program runs."""
+        return BlockingKept(run(self._work.keep(key, value)))
 
     # --- everything else
 

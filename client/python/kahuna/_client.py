@@ -314,12 +314,10 @@ class AsyncClient:
         reply = await self._core.ask(Request("GET", "/v1/sessions", FOUND, {"prefix": prefix}))
         return [SessionState.of(item) for item in reply.answer["items"]]
 
-    def keep(self, key: str, value: Value, *, ephemeral: bool = False) -> Pending[Kept]:
-        """Sets a key that exists as long as this program runs. It cannot be `ephemeral`."""
+    def keep(self, key: str, value: Value) -> Pending[Kept]:
+        """Sets a key that exists as long as this program runs."""
 
         async def work() -> Kept:
-            if ephemeral:
-                raise errors.InvalidArgument("an ephemeral key cannot belong to a session; leave ephemeral out, or set() it with expires")
             return await self._own().keep(check_name(key), to_bytes(value))
 
         return Pending(work())

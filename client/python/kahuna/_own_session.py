@@ -98,7 +98,6 @@ class Kept(Ending):
     def __init__(self, own: OwnSession, key: str, value: bytes) -> None:
         self.key = key
         self.value = value
-        self.ephemeral = False  # the keys of sessions are persistent
         self._own, self._core = own, own.core
         self._turn = Gate(own.core.transport)  # the deletion must not overtake a set
         self._session: Session | None = None  # in which it was, or may have been, set

@@ -277,9 +277,9 @@ class Arguments(Case):
 
     def test_a_kept_key_is_not_ephemeral(self):
         db = self.proxied()
-        self.assertRaisesRegex(kahuna.InvalidArgument, "leave ephemeral out", db.keep, self.key(), "1", ephemeral=True)
+        for ephemeral in True, False:
+            self.assertRaisesRegex(TypeError, "argument 'ephemeral'", db.keep, self.key(), "1", ephemeral=ephemeral)
         self.assertEqual(self.proxy.requests, [])
-        db.keep(self.key(), "1", ephemeral=False).end()
 
     def test_a_moment_may_be_in_seconds(self):
         written = self.db.set(self.key(), "old")

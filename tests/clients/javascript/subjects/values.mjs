@@ -98,7 +98,7 @@ export async function wrongArgumentsAreRefused(f) {
     () => db.set('a', '1', { session: 'id' }), () => db.set('a', '1', { ifRevision: 'latest' }), () => db.get('\uD800'),
     () => db.list({ prefix: ['a'] }).next(), () => db.transaction({}), () => db.mirror({ prefix: 'a' }),
     () => db.elect('a', { wait: 0 }), () => db.command({}), () => db.transaction(t => t.require('a')), () => kahuna.connect('ftp://a'),
-    () => db.keep('a', '1', { ephemeral: true }),
+    () => db.keep('a', '1', { ephemeral: true }), () => db.keep('a', '1', { ephemeral: false }),
   ];
   for (const call of misplaced) await assert.rejects(async () => call(), InvalidArgument, `${call}`);
   assert.deepEqual(proxy.calls.map(call => call.line), []);
