@@ -20,11 +20,7 @@ export function toBytes(value) {
 }
 
 /** @param {string} name @param {Uint8Array} bytes */
-function base64FieldOf(name, bytes) {
-  let text = '';
-  for (let at = 0; at < bytes.length; at += 4096) text += String.fromCharCode(...bytes.subarray(at, at + 4096));
-  return { [`${name}_base64`]: btoa(text) };
-}
+const base64FieldOf = (name, bytes) => ({ [`${name}_base64`]: bytes.toBase64() });
 
 /** Returns a field `name`, or `name_base64` if the bytes are not UTF-8. @param {string} name @param {Uint8Array} bytes */
 function textFieldOf(name, bytes) {
@@ -48,7 +44,7 @@ export function fieldOf(name, bytes) {
 /** @param {Answer} object @param {string} name */
 export function bytesIn(object, name) {
   const encoded = object[`${name}_base64`];
-  if (encoded !== undefined) return Uint8Array.from(atob(encoded), c => c.charCodeAt(0));
+  if (encoded !== undefined) return Uint8Array.fromBase64(encoded);
   return object[name] === undefined ? null : encoder.encode(object[name]);
 }
 

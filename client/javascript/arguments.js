@@ -6,7 +6,6 @@ import { InvalidArgument } from './errors.js';
 /** @typedef {Record<string, Parameter> | [string, Parameter][]} Query Values that are null, undefined or false are left out. */
 
 const timeLeftMax = 1e12;
-const loneSurrogate = /\p{Surrogate}/u;
 
 /** @param {unknown} value */
 export const kindOf = value => (value === null ? 'null' : typeof value === 'object' ? value.constructor?.name ?? 'object' : typeof value);
@@ -98,7 +97,7 @@ export function checkName(name) {
 
 /** @param {string} what @param {string} text */
 export function checkText(what, text) {
-  if (loneSurrogate.test(text)) throw new InvalidArgument(`${what} has half of a surrogate pair; give well-formed Unicode`);
+  if (!text.isWellFormed()) throw new InvalidArgument(`${what} has half of a surrogate pair; give well-formed Unicode`);
   return text;
 }
 
@@ -114,7 +113,7 @@ export function pathOf(of, name) {
 
 /** @param {string} name @param {NonNullable<Parameter>} value */
 export function encoded(name, value) {
-  if (value instanceof Uint8Array) return Array.from(value, byte => `%${byte.toString(16).padStart(2, '0')}`).join('');
+  if (value instanceof Uint8Array) return value.toHex().replace(/../g, '%$&');
   if (typeof value === 'object' || typeof value === 'function')
     throw new InvalidArgument(`${name} is of type ${kindOf(value)}; give a string or a number`);
   return encodeURIComponent(checkText(name, String(value)));

@@ -5,7 +5,6 @@
 /** @import { ConnectOptions } from './kahuna.js' */
 /** @import { Node } from './nodes.js' */
 /** @import { Identity, Numbers } from './numbers.js' */
-/** @import { Platform } from './platform.js' */
 /** @import { LaneKind } from './queue.js' */
 /** @import { Transport } from './transport.js' */
 
@@ -17,8 +16,8 @@ import {
 import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objectIn } from './exchange.js';
 import { Nodes, patienceMin } from './nodes.js';
 import { isInBrowser, isInNode, platform } from './platform.js';
-import { Queue, depthOf } from './queue.js';
-import { Pauses, ignore, now, settled, sleep, until } from './timing.js';
+import { Queue, presentDepth } from './queue.js';
+import { Pauses, afterBurst, ignore, now, settled, sleep, until } from './timing.js';
 import { fetchTransport } from './transport.js';
 
 const loginRenewedAfter = 6 * 3600_000;
@@ -155,8 +154,8 @@ export class Core {
     const { lane = 'calls', isBackground, signal } = request;
     let { timeout = this.timeout } = request;
     const watchesBegun = isBackground ? null : this.#watchesBegun;
-    const here = await platform();
-    this.#transport ??= (this.#fetch ? undefined : here.transport?.()) ?? fetchTransport(this.#fetch, isInNode);
+    await afterBurst;
+    this.#transport ??= (this.#fetch ? undefined : platform.transport?.()) ?? fetchTransport(this.#fetch, isInNode);
     if (watchesBegun) {
       const late = 'the call was not sent, because an earlier watch has not begun in time';
       const error = () => new Unavailable(this.queue.explanation ? `${late}: ${this.queue.explanation}` : late);
@@ -166,18 +165,18 @@ export class Core {
       if (calledAt + timeout - now() < timeout / 10) throw error();
       timeout -= now() - calledAt;
     }
-    const turn = lane && await this.queue.take(lane, { name: lane === 'calls' ? depthOf(here) : 0, timeout, signal });
+    const turn = lane && await this.queue.take(lane, { name: lane === 'calls' ? presentDepth() : 0, timeout, signal });
     const numbered = request.numbers?.begin(request.since ? { at: now(), wall: request.since } : undefined);
     try {
-      return await this.#retry(here, request, numbered ?? request.identity, turn?.deadline ?? now() + timeout);
+      return await this.#retry(request, numbered ?? request.identity, turn?.deadline ?? now() + timeout);
     } finally {
       numbered?.end();
       turn?.end();
     }
   }
 
-  /** @param {Platform} here @param {Request} request @param {Identity | undefined} identity @param {number} deadline */
-  async #retry(here, request, identity, deadline) {
+  /** @param {Request} request @param {Identity | undefined} identity @param {number} deadline */
+  async #retry(request, identity, deadline) {
     const { effect, timeout = this.timeout, patienceMax = Infinity, waits = 0, isBackground, signal } = request;
     const pauses = new Pauses(signal, isBackground);
     const calledAt = now();
@@ -208,7 +207,7 @@ export class Core {
         const logIn = () => this.#within(this.#logIn(node, patience * nodeShare), patience, request);
         login = this.#validLogin ?? (this.#password ? await logIn() : null);
         const headers = { ...request.headers, ...this.#headersFor(node, login) };
-        if (identity) headers['Kahuna-Request'] = identity.nextTry(here);
+        if (identity) headers['Kahuna-Request'] = identity.nextTry();
         // A promoted standby may have the write's effect, but does not remember its request.
         if (effect && isUnknown && waits === 0 && cluster) headers['Kahuna-Cluster'] = cluster;
         const sentAt = now();
@@ -294,10 +293,9 @@ export class Core {
   async #exchange(outgoing, limits) {
     const transport = /** @type {Transport} */ (this.#transport);
     if (!this.#ca) return exchange(transport, outgoing, limits);
-    const here = await platform();
-    if (this.#fetch || !here.transport) throw new InvalidArgument('ca has no effect on fetch; set NODE_EXTRA_CA_CERTS instead');
+    if (this.#fetch || !platform.transport) throw new InvalidArgument('ca has no effect on fetch; set NODE_EXTRA_CA_CERTS instead');
     if (!outgoing.url.startsWith('https:')) throw new InvalidArgument('ca is given, but an address begins with http://; write https://');
-    return exchange(transport, { ...outgoing, ca: this.#ca.read(here) }, limits);
+    return exchange(transport, { ...outgoing, ca: this.#ca.read() }, limits);
   }
 
   /**
@@ -330,17 +328,17 @@ export class Core {
   /** Resolves when the file has another password than the one that was tried last. @param {AbortSignal} signal */
   async passwordReplaced(signal) {
     const refused = this.#passwordTried;
-    while (await this.#presentPassword() === refused) await sleep(filesCheckedEvery, signal, true);
+    while (this.#presentPassword() === refused) await sleep(filesCheckedEvery, signal, true);
   }
 
-  async #presentPassword() {
-    return this.#password instanceof CredentialFile ? this.#password.read(await platform()) : this.#password;
+  #presentPassword() {
+    return this.#password instanceof CredentialFile ? this.#password.read() : this.#password;
   }
 
   /** @param {Node} node @param {number} patience @returns {Promise<Login>} */
   #logIn(node, patience) {
     const ask = async () => {
-      const password = (this.#passwordTried = await this.#presentPassword());
+      const password = (this.#passwordTried = this.#presentPassword());
       const body = JSON.stringify({ user: this.#user, password });
       const headers = { ...json, ...this.#headersFor(node, null) };
       const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers, body, addresses: node.addresses };

@@ -1,9 +1,8 @@
 // Passwords and certificates in files. These are replaced while a program runs, so they are read again when they change.
 
-/** @import { Platform } from './platform.js' */
-
 import { kindOf } from './arguments.js';
 import { InvalidArgument } from './errors.js';
+import { platform } from './platform.js';
 
 // A file system may give the same time to two changes that are this many milliseconds apart.
 const timeResolution = 2000;
@@ -59,8 +58,8 @@ export class CredentialFile {
     this.#remedy = remedy;
   }
 
-  /** @param {Platform} platform */
-  read({ files }) {
+  read() {
+    const { files } = platform;
     if (!files) throw new InvalidArgument(`a browser cannot read files; leave ${this.#option} out`);
     let why = `${this.#path} ${this.#remedy}`;
     try {

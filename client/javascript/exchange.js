@@ -132,12 +132,12 @@ export class Lines {
     clearTimeout(this.#timer);
     try {
       if (this.isClosed) throw new Error('it was not read for too long');
-      /** @type {Uint8Array | undefined} */
-      const piece = await new Promise((resolve, reject) => {
-        this.#failRead = reject;
-        this.#timer = after(silenceMax, () => reject(new Error('the node stopped answering')), isBackground);
-        this.#reply.read().then(resolve, reject);
-      }).finally(() => clearTimeout(this.#timer));
+      /** @type {PromiseWithResolvers<Uint8Array | undefined>} */
+      const { promise, resolve, reject } = Promise.withResolvers();
+      this.#failRead = reject;
+      this.#timer = after(silenceMax, () => reject(new Error('the node stopped answering')), isBackground);
+      this.#reply.read().then(resolve, reject);
+      const piece = await promise.finally(() => clearTimeout(this.#timer));
       if (!piece) throw new Error('its last line is missing');
       const texts = this.#decoder.decode(piece, { stream: true }).split('\n');
       texts[0] = this.#begun + texts[0];

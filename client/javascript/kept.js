@@ -114,8 +114,9 @@ class Keeper {
 
   async #keepSet() {
     for (;;) {
-      let forget = ignore;
-      const lost = new Promise(resolve => { forget = onAbort(this.#lease?.over, () => resolve(undefined)); });
+      /** @type {PromiseWithResolvers<void>} */
+      const { promise: lost, resolve } = Promise.withResolvers();
+      const forget = onAbort(this.#lease?.over, resolve);
       await until(lost, this.stopped).finally(forget);
       const pauses = new Pauses(this.stopped);
       do await pauses.take();

@@ -1,6 +1,5 @@
 // Numbers requests, so that the cluster recognizes retries: the header field Kahuna-Request.
 
-/** @import { Platform } from './platform.js' */
 /** @import { Instant } from './timing.js' */
 
 import { instant, now } from './timing.js';
@@ -27,13 +26,9 @@ export class Identity {
     this.#from = from;
   }
 
-  /** Returns the field's value for the next try. @param {Platform} platform */
-  nextTry(platform) {
-    if (this.#client.id === undefined) {
-      const bytes = new Uint8Array(8);
-      platform.fillRandomly(bytes);
-      this.#client.id = Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
-    }
+  /** Returns the field's value for the next try. */
+  nextTry() {
+    this.#client.id ??= crypto.getRandomValues(new Uint8Array(8)).toHex();
     this.isUsed = true;
     this.#tries = Math.min(this.#tries + 1, triesMax);
     const [lowest = this.#number] = this.#open;

@@ -1,4 +1,4 @@
-// What differs between node and browsers. Modules of node are loaded at the first request, so that browsers can import this file.
+// What differs between node and browsers. Modules of node are not imported, so that browsers and their bundlers can load this file.
 
 /** @import { AsyncLocalStorage } from 'node:async_hooks' */
 /** @import { Transport } from './transport.js' */
@@ -7,7 +7,6 @@ import { NodeTransport } from './node_transport.js';
 
 /**
  * @typedef {object} Platform
- * @property {(bytes: Uint8Array<ArrayBuffer>) => void} fillRandomly
  * @property {() => Transport} [transport] Without it, requests are sent by fetch.
  * @property {Pick<typeof import('node:fs'), 'readFileSync' | 'statSync'>} [files]
  * @property {AsyncLocalStorage<{ depth: number, isRunning: boolean }>} [bodies] Identifies the transaction whose body makes a call.
@@ -26,25 +25,16 @@ export function warn(name, message) {
   else console.warn(`kahuna: ${name}: ${message}`);
 }
 
-/** The name is computed, so that bundlers for browsers do not look for the module. @param {string} name */
-const nodeModule = name => import(/* webpackIgnore: true */ /* @vite-ignore */ ['node', name].join(':'));
-
-/** @returns {Promise<Platform>} */
-async function load() {
-  if (!isInNode || isInBrowser) return { fillRandomly: bytes => crypto.getRandomValues(bytes) };
-  const names = ['http', 'https', 'dns', 'crypto', 'async_hooks', 'fs'];
-  const [http, https, dns, { randomFillSync }, hooks, fs] = await Promise.all(names.map(nodeModule));
+/** @returns {Platform} */
+function nodePlatform() {
+  const { readFileSync, statSync } = process.getBuiltinModule('node:fs');
+  const { AsyncLocalStorage } = process.getBuiltinModule('node:async_hooks');
+  const transport = () =>
+    new NodeTransport(process.getBuiltinModule('node:http'), process.getBuiltinModule('node:https'), process.getBuiltinModule('node:dns'));
   // Bun and Deno only imitate node:http, and have a fast fetch.
   const isImitated = 'bun' in process.versions || 'deno' in process.versions;
-  return {
-    fillRandomly: randomFillSync,
-    transport: isImitated ? undefined : () => new NodeTransport(http, https, dns.default),
-    files: { readFileSync: fs.readFileSync, statSync: fs.statSync },
-    bodies: new hooks.AsyncLocalStorage(),
-  };
+  return { transport: isImitated ? undefined : transport, files: { readFileSync, statSync }, bodies: new AsyncLocalStorage() };
 }
 
-/** @type {Promise<Platform> | undefined} */
-let loading;
-
-export const platform = () => (loading ??= load());
+/** @type {Platform} */
+export const platform = isInNode && !isInBrowser ? nodePlatform() : {};

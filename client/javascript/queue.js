@@ -1,9 +1,7 @@
 // Bounds how much a client does at once. Each kind of work has a lane of its own, so that none starves behind another.
 
-/** @import { Platform } from './platform.js' */
-
 import { Unavailable } from './errors.js';
-import { isInBrowser } from './platform.js';
+import { isInBrowser, platform } from './platform.js';
 import { after, clearTimeout, ignore, now, onAbort } from './timing.js';
 
 // A browser opens six connections to a host, and its own queue would count against the timeouts.
@@ -126,19 +124,19 @@ export class Queue {
 /**
  * Returns the number of transactions whose bodies enclose the running code. Each depth has lanes of its own, because the calls
  * in the outer lanes may be waiting for these very transactions.
- * @param {Platform} platform
  */
-export function depthOf({ bodies }) {
-  const body = bodies?.getStore();
+export function presentDepth() {
+  const body = platform.bodies?.getStore();
   return body?.isRunning ? body.depth : 0;
 }
 
 /**
  * Runs the body of a transaction at a depth.
  * @template T
- * @param {Platform} platform @param {number} depth @param {() => T | Promise<T>} run @returns {Promise<T>}
+ * @param {number} depth @param {() => T | Promise<T>} run @returns {Promise<T>}
  */
-export async function runNested({ bodies }, depth, run) {
+export async function runNested(depth, run) {
+  const { bodies } = platform;
   if (!bodies) return run();
   const body = { depth: Math.min(depth, depthMax), isRunning: true };
   bodiesRunning++;

@@ -14,6 +14,9 @@ const pauseLast = 1000;
 
 export const ignore = () => {};
 
+/** A call awaits this before its timeout begins, so that the time in which the program makes a burst of calls does not count. */
+export const afterBurst = Promise.resolve();
+
 /** The monotonic clock, in ms. */
 export const now = () => performance.now();
 
@@ -78,15 +81,12 @@ export function onAbort(signal, then) {
  */
 export function until(promise, signal, limit) {
   if (!signal && !limit) return promise;
-  const timer = limit && after(limit.ms, () => fail(limit.error()), limit.isBackground);
-  let forget = ignore;
-  /** @type {(error: unknown) => void} */
-  let fail;
-  return new Promise((resolve, reject) => {
-    fail = reject;
-    forget = onAbort(signal, () => reject(signal?.reason));
-    promise.then(resolve, reject);
-  }).finally(() => {
+  /** @type {PromiseWithResolvers<T>} */
+  const { promise: first, resolve, reject } = Promise.withResolvers();
+  const timer = limit && after(limit.ms, () => reject(limit.error()), limit.isBackground);
+  const forget = onAbort(signal, () => reject(signal?.reason));
+  promise.then(resolve, reject);
+  return first.finally(() => {
     clearTimeout(timer);
     forget();
   });
@@ -102,9 +102,9 @@ export async function settled(promise, ms, isBackground = false) {
 
 /** @param {number} ms @param {AbortSignal} [signal] @returns {Promise<void>} */
 export function sleep(ms, signal, isBackground = false) {
-  /** @type {Timer} */
-  let timer;
-  const over = new Promise(resolve => { timer = after(ms, () => resolve(undefined), isBackground); });
+  /** @type {PromiseWithResolvers<void>} */
+  const { promise: over, resolve } = Promise.withResolvers();
+  const timer = after(ms, resolve, isBackground);
   return until(over, signal).finally(() => clearTimeout(timer));
 }
 

@@ -9,10 +9,9 @@ import { Entry } from './answers.js';
 import { checkFunction, digitsOf, optionsOf, refuseUnknown } from './arguments.js';
 import { Aborted, ConditionFailed, InvalidArgument, isPassing, mayBeApplied } from './errors.js';
 import { op } from './operations.js';
-import { platform } from './platform.js';
-import { depthOf, runNested } from './queue.js';
+import { presentDepth, runNested } from './queue.js';
 import { Steps } from './steps.js';
-import { Pauses, now, until } from './timing.js';
+import { Pauses, afterBurst, now, until } from './timing.js';
 
 /**
  * Reads see the state at one moment, and the transaction's own writes. Other programs see nothing before the commit.
@@ -116,8 +115,8 @@ export class Transaction {
 export async function runTransaction(core, body, { timeout = core.timeout, locking, signal, ...others }) {
   refuseUnknown(others);
   checkFunction('the body of the transaction', body);
-  const here = await platform();
-  const depth = depthOf(here);
+  await afterBurst;
+  const depth = presentDepth();
   const { deadline, end } = await core.queue.take('transactions', { name: depth, timeout, signal });
   const settings = { timeout, locking, deadline, since: Date.now(), whenIdle: end };
   const pauses = new Pauses(signal);
@@ -126,7 +125,7 @@ export async function runTransaction(core, body, { timeout = core.timeout, locki
       signal?.throwIfAborted();
       const steps = new Steps(core, settings);
       try {
-        const result = await until(runNested(here, depth + 1, () => body(new Transaction(steps))), signal);
+        const result = await until(runNested(depth + 1, () => body(new Transaction(steps))), signal);
         await until(steps.finish(), signal);
         // From here on the signal is ignored, so that the program learns the outcome.
         await steps.commit();

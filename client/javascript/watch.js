@@ -26,17 +26,17 @@ class Inbox {
   /** @type {Change[]} */
   #changes = [];
   #bytes = 0;
-  /** The calls of next() that wait. @type {{ resolve: (change: Change | undefined) => void, reject: (error: unknown) => void }[]} */
+  /** The calls of next() that wait. @type {PromiseWithResolvers<Change | undefined>[]} */
   #readers = [];
   /** The error that the program has yet to see. @type {{ error: unknown } | null} */
   #failure = null;
   /** @type {{ error: unknown } | null} */
   #startFailure = null;
-  #begun;
-  /** @type {(() => void) | null} */
-  #begin = null;
-  /** Lets the feed go on. @type {(() => void) | null} */
-  #resume = null;
+  /** @type {PromiseWithResolvers<void>} */
+  #beginning = Promise.withResolvers();
+  #hasBegun = false;
+  /** Lets the feed go on. @type {PromiseWithResolvers<void> | null} */
+  #room = null;
   #waits = 0;
   #letProgramEnd = ignore;
   /** @type {import('./timing.js').Timer | undefined} */
@@ -49,8 +49,7 @@ class Inbox {
   /** @param {Core} core @param {Wanted} wanted @param {{ current?: boolean, waiting?: boolean, signal?: AbortSignal }} options */
   constructor(core, wanted, { current, waiting, signal }) {
     this.#core = core;
-    this.#begun = /** @type {Promise<void>} */ (new Promise(resolve => { this.#begin = resolve; }));
-    core.waitForWatch(this.#begun);
+    core.waitForWatch(this.#beginning.promise);
     this.#feed = new Feed(core, wanted, {
       change: change => this.#put(change),
       current: modified => {
@@ -68,7 +67,8 @@ class Inbox {
         if (!this.#isFull) return undefined;
         // The rest of a long state cannot arrive before the program reads, which may first wait for the beginning.
         this.#noteBegun();
-        return new Promise(resolve => { this.#resume = resolve; });
+        this.#room = Promise.withResolvers();
+        return this.#room.promise;
       },
     });
     // Changes that were received remain readable after the feed has ended, until the watch is closed.
@@ -87,7 +87,7 @@ class Inbox {
   }
 
   async ready() {
-    await this.#waitFor(this.#begun);
+    await this.#waitFor(this.#beginning.promise);
     if (this.#startFailure) throw this.#startFailure.error;
   }
 
@@ -96,12 +96,13 @@ class Inbox {
     const change = this.#changes.shift();
     if (change) this.#bytes -= bytesOf(change);
     this.#isParked = false;
-    if (!this.#isFull) this.#resume?.();
-    return this.#waitFor(new Promise((resolve, reject) => {
-      if (change) return resolve(change);
-      this.#readers.push({ resolve, reject });
-      if (this.#stop.signal.aborted) this.#dismissReaders();
-    }));
+    if (!this.#isFull) this.#room?.resolve();
+    if (change) return this.#waitFor(Promise.resolve(change));
+    /** @type {PromiseWithResolvers<Change | undefined>} */
+    const reader = Promise.withResolvers();
+    this.#readers.push(reader);
+    if (this.#stop.signal.aborted) this.#dismissReaders();
+    return this.#waitFor(reader.promise);
   }
 
   /** Ends the watch, and discards what was not read. @param {{ error: unknown } | null} failure */
@@ -128,9 +129,9 @@ class Inbox {
   }
 
   #noteBegun() {
-    if (!this.#begin) return;
-    this.#begin();
-    this.#begin = null;
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    this.#beginning.resolve();
     this.#parkLater();
   }
 
@@ -139,7 +140,7 @@ class Inbox {
     if (this.#stop.signal.aborted) return;
     this.#stop.abort();
     this.#failure = failure;
-    if (this.#begin) this.#startFailure = failure;
+    if (!this.#hasBegun) this.#startFailure = failure;
     this.#noteBegun();
     clearTimeout(this.#unread);
     if (this.#changes.length === 0) this.#dismissReaders();
@@ -169,7 +170,7 @@ class Inbox {
   // A request of node's fetch keeps the program alive. So such a watch gives up its connection while it is not read.
   #parkLater() {
     clearTimeout(this.#unread);
-    if (!this.#core.keepsAlive || this.#waits > 0 || this.#begin || this.#stop.signal.aborted) return;
+    if (!this.#core.keepsAlive || this.#waits > 0 || !this.#hasBegun || this.#stop.signal.aborted) return;
     this.#unread = after(unreadMax, () => {
       this.#isParked = true;
       this.#feed.disconnect();

@@ -20,7 +20,7 @@ export function textOf(bytes) {
  */
 export function fieldOf(answer, name) {
   const encoded = answer[`${name}_base64`];
-  if (encoded !== undefined) return Uint8Array.from(atob(encoded), letter => letter.charCodeAt(0));
+  if (encoded !== undefined) return Uint8Array.fromBase64(encoded);
   return answer[name] === undefined ? null : bytesOf(answer[name]);
 }
 
@@ -28,7 +28,7 @@ export function fieldOf(answer, name) {
 export const isSame = (one, other) => one.length === other.length && one.every((byte, i) => byte === other[i]);
 
 /** @param {Uint8Array} bytes @param {string} prefix @returns {string} Each byte as the prefix and two hexadecimal digits. */
-export const hexOf = (bytes, prefix) => Array.from(bytes, byte => prefix + byte.toString(16).padStart(2, '0')).join('');
+export const hexOf = (bytes, prefix) => bytes.toHex().replace(/../g, `${prefix}$&`);
 
 /** @param {Uint8Array} bytes @returns {string} Lines of 16 bytes, in hexadecimal and as ASCII characters. */
 export const hexLines = bytes => Array.from({ length: Math.ceil(bytes.length / 16) }, (_, line) => {

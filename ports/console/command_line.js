@@ -37,7 +37,7 @@ export function argumentsOf([name, ...rest]) {
 
 /** @param {Command} command @returns {(string | {base64: string})[]} The words for POST /v1/command. */
 export const wordsOf = command =>
-  command.map(word => (word instanceof Uint8Array ? textOf(word) ?? { base64: btoa(String.fromCharCode(...word)) } : String(word)));
+  command.map(word => (word instanceof Uint8Array ? textOf(word) ?? { base64: word.toBase64() } : String(word)));
 
 /** @param {string} name @param {string} prefix @returns {Command} A command whose only argument is an optional prefix. */
 export const withPrefix = (name, prefix) => (prefix ? [name, bytesOf(prefix)] : [name]);

@@ -1,6 +1,6 @@
 // Folders of keys, and lists of them.
 
-import { bytesOf, escaped, fieldOf, hexOf, textOf } from './bytes.js';
+import { bytesOf, escaped, fieldOf, textOf } from './bytes.js';
 import { withPrefix } from './command_line.js';
 import { KeyCount } from './key_count.js';
 import { load, loaded } from './load.js';
@@ -27,7 +27,7 @@ async function nextPage({ prefix, contains, space }, { id, items } = { id: ++lis
   const added = answer.items.map(item => {
     const folder = fieldOf(item, 'folder');
     const name = folder ?? fieldOf(item, 'key');
-    return { ...item, name, id: `${id} ${hexOf(name, '')}`, isFolder: folder !== null, value: preview(fieldOf(item, 'value')) };
+    return { ...item, name, id: `${id} ${name.toHex()}`, isFolder: folder !== null, value: preview(fieldOf(item, 'value')) };
   });
   return { id, items: [...items, ...added], more: answer.more };
 }

@@ -181,7 +181,7 @@ export async function authorityIsReadOnlyWhenItChanges(f) {
   const [{ cwd, http, secret }, other] = [await f.securedNode(), f.folder()];
   const ca = `${other}/ca.crt`;
   copyFileSync(`${cwd}/certs/ca/ca.crt`, ca);
-  const { files } = await (await import(new URL('platform.js', `file://${modulePath}`))).platform();
+  const { files } = (await import(new URL('platform.js', `file://${modulePath}`))).platform;
   let reads = 0;
   files.readFileSync = path => {
     if (path === ca) reads++;
