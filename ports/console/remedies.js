@@ -38,7 +38,6 @@ export const remedies = new Map([
   ['backups', ['Schedule backups closer together than the history reaches.', 'operate/backup.md#scheduling-backups']],
   ['program', ['Drain and restart the nodes, one at a time.', 'operate/upgrades.md#upgrading-the-nodes']],
   ['options', ['Restart the nodes that differ, one at a time.', 'operate/running.md#restarting-without-downtime']],
-  ['unit', ['Give the option a unit, and restart the node.', 'operate/running.md#restarting-without-downtime']],
   ['trouble', ['Read the log of this node.', 'operate/troubleshooting.md#messages-in-the-log']],
   ['standby', ['Keep restoring backups into it. It serves clients after "cluster promote".', 'operate/standby.md#watching-a-standby']],
   ['also plain', ['Once all clients use TLS, restart each node without --also-plain.', 'operate/security.md#securing-an-open-cluster']],
