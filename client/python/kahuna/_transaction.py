@@ -135,7 +135,7 @@ class AsyncTransaction:
             entries += map(Entry.of, page["items"])
             if not page.get("more") or len(entries) == limit:
                 return entries
-            bounds["before" if "reverse" in first else "after"] = text_in(page, "continue_after") or entries[-1].key
+            bounds["before" if "reverse" in first else "after"] = text_in(page, "continue_after")
 
 
 async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitable[T]], timeout: float, locking: str | None) -> T:
