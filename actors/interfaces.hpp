@@ -296,7 +296,7 @@ struct members_remembered {
 struct peer_seen {
   node_id peer;
   bool is_connected = false;
-  format_level level = format_level_first;  // that it speaks, where it is connected
+  format_level level = format_level_min;  // that it speaks, where it is connected
 };
 
 // Any actor → cluster: what is wrong with this node, or that a trouble is over if the text is empty.

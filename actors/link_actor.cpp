@@ -60,10 +60,10 @@ void take_opened(self_pointer self) {
   auto& state = self->state;
   state.is_connected = true;
   state.told_reason.clear();
-  state.settings.acquaintances->on_known_by(state.settings.peer, state.connection->level() >= messages::level_of(frame_kind::introduction));
+  state.settings.acquaintances->on_known_by(state.settings.peer);
   state.settings.events->write(severity::info, "connected to node", {{"node", state.settings.peer_name}});
   post(self, state.cluster, peer_seen{state.settings.peer, true, state.connection->level()});
-  tell_askable(self, state.connection->level() >= messages::level_of(frame_kind::leadership_question));
+  tell_askable(self, true);
   post(self, state.gateway, link_changed{state.settings.peer, true});
   state.kept_bytes = 0;
   if (!state.kept_replies.empty()) post_to_self<link_message>(self, forward_replies{std::exchange(state.kept_replies, {})});
@@ -87,7 +87,6 @@ void tell_unreached(self_pointer self, const std::string& reason, bool is_refuse
 
 // --- what both nodes know of the members --------------------------------------------------------------------------
 
-// A node of an older level tells nothing.
 result<bool> meet(self_pointer self, node_id teller, const std::vector<routing::acquaintance>& told, const messages::dial_check& attempt) {
   auto& state = self->state;
   auto met = state.settings.acquaintances->meet(teller, told);
@@ -110,7 +109,6 @@ std::vector<routing::acquaintance> introduce(link_state& state) {
 // Before every other frame: the other node knows by what it judges all that rests on what was learned since.
 void introduce_new(link_state& state) {
   auto& connection = *state.connection;
-  if (connection.level() < messages::level_of(frame_kind::introduction)) return;
   if (state.introduced_with != state.settings.acquaintances->version())
     connection.send(frame_kind::introduction, messages::introduction{introduce(state)});
 }
@@ -128,7 +126,7 @@ std::optional<error> find_objection(const link_state& state, const messages::wel
   if (said.map.is_formed_as_planned == state.settings.is_formed_as_planned) return find_outdated(state, said);
   state.settings.on_other_formation(said);
   return find_outdated(state, said).value_or(error{errc::unavailable, "it forms the cluster with other logs than this node; a node "
-      "that has never voted follows by itself, and an older release has to be upgraded"});
+      "that has never voted follows by itself"});
 }
 
 // --- sending ------------------------------------------------------------------------------------------------------
@@ -148,7 +146,7 @@ void take_lost(self_pointer self, const messages::connection_loss& loss) {
 
 template <class Body, class Item>
 void send_alone(messages::outbound_connection& connection, frame_kind kind, Body body, std::vector<Item> Body::*items, Item item) {
-  const bool is_in_parts = messages::item_bytes(item) >= held_messages::parted_bytes_min && connection.knows_parts();
+  const bool is_in_parts = messages::item_bytes(item) >= held_messages::parted_bytes_min;
   (body.*items).push_back(std::move(item));
   if (is_in_parts) return connection.send_in_parts(kind, std::move(body));
   connection.send(kind, body);
@@ -190,13 +188,9 @@ void on_drain(self_pointer self) {
   // Raft bounds what of a partition is on its way, but repeats itself where nothing is acknowledged.
   if (!connection.has_room() || state.held.bytes() > held_messages::bytes_max) return drop_everything(self);
   introduce_new(state);
-  const bool knows_parts = connection.knows_parts();
-  state.held.hold_back(state.peer_messages.envelopes, connection.unsent_bytes(),
-                       knows_parts ? held_messages::sending::in_parts : held_messages::sending::whole);
-  if (knows_parts) {
-    state.held.hold_back(state.requests.requests);
-    state.held.hold_back(state.replies.replies);
-  }
+  state.held.hold_back(state.peer_messages.envelopes, connection.unsent_bytes());
+  state.held.hold_back(state.requests.requests);
+  state.held.hold_back(state.replies.replies);
   state.peer_messages.now = state.replies.now = state.settings.clock->told_to_nodes();
   state.requests.observed = state.settings.clock->observed();
   const auto send_as = [&](frame_kind kind) { return [&connection, kind](const auto& body) { connection.send(kind, body); }; };
@@ -213,23 +207,10 @@ void want_drain(self_pointer self) { drain_after_mailbox<link_message>(self, on_
 template <class Body>
 void send_at_once(self_pointer self, frame_kind kind, const Body& body) {
   auto& connection = *self->state.connection;
-  if (!self->state.is_connected || !connection.has_room() || connection.level() < messages::level_of(kind)) return;
+  if (!self->state.is_connected || !connection.has_room()) return;
   introduce_new(self->state);
   connection.send(kind, body);
   connection.flush();
-}
-
-// A node that was let in with an older program would miss a part of them.
-void refuse_unknown(self_pointer self, std::vector<messages::forwarded_request>& requests) {
-  const auto level = self->state.connection->level();
-  if (level >= format_level_max) return;
-  partition_replies refused;
-  std::erase_if(requests, [&](const messages::forwarded_request& forwarded) {
-    if (kv::level_of(forwarded.request.op) <= level) return false;
-    refused.replies.push_back({forwarded.token, kv::unknown_to("node " + self->state.settings.peer_name)});
-    return true;
-  });
-  if (!refused.replies.empty()) post(self, self->state.gateway, std::move(refused));
 }
 
 template <class T>
@@ -285,7 +266,6 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
           post(self, current.gateway, link_broken{current.settings.peer});
           return;
         }
-        refuse_unknown(self, forward.requests);
         append_all(current.requests.requests, forward.requests);
         want_drain(self);
       },

@@ -42,9 +42,9 @@ class shared_acquaintances {
     known_.wait_for_others();
     look_whether_to_wait();
   }
-  void on_known_by(node_id member, bool has_told) {
+  void on_known_by(node_id member) {
     const std::lock_guard lock(mutex_);
-    known_.on_known_by(member, has_told);
+    known_.on_known_by(member);
     look_whether_to_wait();
   }
   // Returns whether this node will never take part.
@@ -146,7 +146,7 @@ class shared_acquaintances {
   std::atomic<bool> takes_part_{true};
   std::atomic<bool> is_expected_{false};
   std::size_t being_noted_ = 0;
-  format_level noted_level_ = format_level_first;
+  format_level noted_level_ = format_level_min;
 };
 
 }  // namespace kahuna::actors

@@ -502,7 +502,7 @@ class reader {
       statement.what = with_conditions(kv::delete_request{.key = text("delete"), .space = space});
     } else if (found->name == "extend") {
       if (!has("expires")) throw usage_failure("--extend needs --expires");
-      statement.what = with_conditions(kv::extend_request{.key = text("extend"), .space = space, .expires_ms = time("expires")});
+      statement.what = with_conditions(kv::extend_request{.key = text("extend"), .space = space, .expires = std::chrono::milliseconds(time("expires"))});
     } else {
       statement.key.reset();
       statement.what =
@@ -514,7 +514,7 @@ class reader {
   kv::set_request read_set(kv::durability space) const {
     kv::set_request request{.key = text("set"), .space = space, .if_absent = has("nx"), .if_present = has("xx")};
     if (text("value") != "-") request.value = shared_bytes(text("value"));
-    if (has("expires")) request.expires_ms = time("expires");
+    if (has("expires")) request.expires = std::chrono::milliseconds(time("expires"));
     return with_conditions(std::move(request));
   }
 

@@ -364,14 +364,14 @@ void session::remark(const request& asked, const answer& a) {
     tell("ending", "the session ended with this command; to keep a key or lock, give ex TIME, or use an interactive shell");
   const auto* set = kv::set_of(statement->what);
   const auto* is_set = std::get_if<kv::set_response>(&a.what);
-  if (set != nullptr && is_set != nullptr && is_set->is_set) tell_expiry(*statement->key, set->expires_ms);
+  if (set != nullptr && is_set != nullptr && is_set->is_set) tell_expiry(*statement->key, set->lifetime_ms());
   const auto* extend = std::get_if<kv::extend_request>(&statement->what);
   const auto* is_extended = std::get_if<kv::extend_response>(&a.what);
-  if (extend != nullptr && is_extended != nullptr && is_extended->is_extended) tell_expiry(*statement->key, extend->expires_ms);
+  if (extend != nullptr && is_extended != nullptr && is_extended->is_extended) tell_expiry(*statement->key, extend->lifetime_ms());
   if (const auto* whole = std::get_if<atomic_answer>(&a.what); whole != nullptr && whole->is_done())
     for (const auto& operation : whole->operations) {
-      if (const auto* one = std::get_if<kv::set_request>(&operation)) tell_expiry(one->key, one->expires_ms);
-      if (const auto* one = std::get_if<kv::extend_request>(&operation)) tell_expiry(one->key, one->expires_ms);
+      if (const auto* one = std::get_if<kv::set_request>(&operation)) tell_expiry(one->key, one->lifetime_ms());
+      if (const auto* one = std::get_if<kv::extend_request>(&operation)) tell_expiry(one->key, one->lifetime_ms());
     }
   const auto* lock = std::get_if<kv::lock_command>(&statement->what);
   if (lock != nullptr && std::holds_alternative<locked_answer>(a.what)) tell_expiry(lock->name, lock->expires_ms);

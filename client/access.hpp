@@ -8,7 +8,7 @@
 // repeated. Nodes get only verifiers of passwords and secrets.
 //
 // Errors besides the usual ones: permission_denied (the caller is not an administrator), invalid_argument (no such user or
-// role, or the name is taken), unavailable (partition 0 has no leader, or nodes run an older release), timeout (the change may
+// role, or the name is taken), unavailable (partition 0 has no leader), timeout (the change may
 // have been made: repeat the call).
 #pragma once
 

@@ -184,7 +184,7 @@ void send_changes(self_pointer self) {
   const auto slot = state.core->system_slot();
   if (!slot || !state.connections[*slot]->has_room()) return;
   auto& connection = *state.connections[*slot];
-  const auto due = state.changes.take_due(*slot, connection.level(), now);
+  const auto due = state.changes.take_due(*slot, now);
   for (const auto& asked : due) {
     if (state.core->relays_changes(*slot))
       std::visit([&](const auto& order) { connection.send(messages::frame_kind::relayed_order, messages::relayed_order{no_node, order}); }, asked);
@@ -461,7 +461,7 @@ void order_all(self_pointer self, messages::frame_kind kind, const Order& order,
   auto& state = self->state;
   state.order_denied = denied;
   for (auto& connection : state.connections) {
-    if (!connection->has_room() || connection->level() < messages::level_of(kind)) continue;
+    if (!connection->has_room()) continue;
     connection->send(kind, order);
     connection->flush();
   }

@@ -15,8 +15,6 @@ namespace kahuna::client {
 
 namespace {
 
-constexpr format_level format_level_of_common_options = 9;
-
 struct heard {
   std::map<node_id, const messages::cluster_reply*> answered;
   std::set<node_id> reached;  // by the nodes that answered
@@ -28,7 +26,7 @@ messages::node_condition condition_of(const heard& all, node_id node) {
   for (const auto& [by, reply] : all.answered)
     for (const auto& condition : reply->conditions)
       if (condition.node == node && (by == node || told == nullptr)) told = &condition;
-  return told != nullptr ? *told : messages::node_condition{node, {}, format_level_first};
+  return told != nullptr ? *told : messages::node_condition{node, {}, format_level_min};
 }
 
 // Nodes report the sums of their replicas. `held`: how many each node has.
@@ -338,7 +336,6 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   std::set<node_id> away;
   for (const auto& member : map.members) {
     auto condition = condition_of(all, member.id);
-    std::erase_if(condition.troubles, routing::is_planned_trouble);
     rooms[member.id] = condition.disk_room;
     if (!all.answered.contains(member.id) && !all.reached.contains(member.id)) away.insert(member.id);
     overview.history_options.push_back(condition.history_options);
@@ -357,7 +354,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     if (const auto reply = all.answered.find(member.id); reply != all.answered.end()) {
       added.load = reply->second->load;
       added.report = reply->second->report;
-      if (condition.level >= format_level_of_common_options) added.common_options = std::move(condition.common_options);
+      added.common_options = std::move(condition.common_options);
     }
   }
   for (auto& partition : overview.partitions) partition.takes_data = routing::room_of(map.placements[partition.id], rooms, away).takes_data;

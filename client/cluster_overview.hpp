@@ -37,7 +37,7 @@ struct member_overview {
   routing::member_state state = routing::member_state::active;
   std::string zone{};
   std::vector<std::string> troubles{};  // what is wrong with it, as it says itself
-  format_level level = format_level_first;  // the newest format level that its program speaks
+  format_level level = format_level_min;  // the newest format level that its program speaks
   messages::merge_report merged{};          // how it merged its files by an operator's order
   std::uint32_t number = 0;  // never given twice: of two members of one name the lower is the one that leaves
   messages::openness openness = messages::openness::unknown;  // who is let in by it
@@ -45,12 +45,12 @@ struct member_overview {
   std::string version{};  // of its program; "": it does not say
   std::string http_address{};             // where it serves the HTTP API: "https://n1.example:4871"; "": nowhere, or it does not say
   messages::answered_requests answered{};  // since it began
-  std::optional<kv::load_report> load{};   // only from client::inspect_load(), and not of an older release
-  std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
+  std::optional<kv::load_report> load{};   // only from client::inspect_load()
+  std::optional<messages::node_report> report{};  // none if it has not answered
   bool is_disk_full = false;
   std::optional<member_progress> progress{};  // none if it has all its replicas, or has failed
   std::optional<std::uint32_t> index_built_percent{};  // the mean of its replicas, while one of them builds its index
-  std::vector<std::string> trouble_kinds{};   // what each of `troubles` is about: "disk"; "" if an older release reports it
+  std::vector<std::string> trouble_kinds{};   // what each of `troubles` is about: "disk"
   // The options that all nodes should have alike, where they are not the defaults: "--logs own". None if the node does not say.
   std::optional<std::vector<std::string>> common_options{};
 };
@@ -97,7 +97,7 @@ struct cluster_overview {
   std::vector<partition_overview> partitions;  // all, by number
   std::uint64_t history_since_ms = 0;  // Unix time since which the keys without a rule have all history; 0: nothing was collected
   std::size_t steps_left = 0;  // changes of who holds a partition, until all is as it is to be
-  format_level level = format_level_first;  // that the cluster writes at
+  format_level level = format_level_min;  // that the cluster writes at
   routing::history_setting history{};       // how much history is kept everywhere; what is missing each node decides by its options
   kv::backup_times backups{};
   routing::leader_setting leaders{};  // where partitions are led

@@ -163,20 +163,11 @@ void prefix_reading::ask_page(std::size_t number) {
   if (is_bucket()) return ask(kv::get_by_bucket_request{.bucket = argument_, .view = p.view, .as_of = options_.as_of});
   auto view = p.view;
   if (options_.as_of != timestamp{}) view = {options_.as_of, unix_ms(options_.as_of)};
-  const auto prefix = p.first_byte != 0 ? std::string(1, static_cast<char>(p.first_byte)) : argument_;
   ask(kv::scan_by_prefix_request{
-      .prefix = prefix,
+      .prefix = argument_,
       .partition = partition_id{static_cast<std::uint32_t>(number)},
       .view = view,
       .page_bytes = static_cast<std::uint32_t>(std::max(all_pages_bytes / parts_.size(), page_bytes_min))});
-}
-
-// If the partition's leader does not know empty prefixes, prepares to ask by first byte.
-bool prefix_reading::begin_first_bytes(part& p, const error& failure) const {
-  if (is_bucket() || !argument_.empty() || p.first_byte != 0 || failure.code != errc::invalid_argument) return false;
-  p.first_byte = 1;
-  if (!options_.after.empty()) p.first_byte = std::max(p.first_byte, static_cast<unsigned char>(options_.after.front()));
-  return true;
 }
 
 void prefix_reading::on_answer(std::size_t number, kv::operation_response response) {
@@ -200,8 +191,6 @@ void prefix_reading::on_page(std::size_t number, kv::operation_response response
       p.is_settled = true;
       return ask_page(number);
     }
-    if (p.is_settled || options_.as_of == timestamp{})
-      if (begin_first_bytes(p, *failure)) return ask_page(number);
     // A lost view arrives as `unavailable`. A request without a view cannot fail in that way.
     if (options_.resumes && options_.as_of == timestamp{} && failure->code == errc::unavailable &&
         std::exchange(p.view, {}).visible != timestamp{})
@@ -232,14 +221,7 @@ void prefix_reading::on_page(std::size_t number, kv::operation_response response
   p.start = page->continue_after;
   p.has_more = page->has_more;
   p.view = is_view_kept ? page->view : kv::read_view{};
-  if (p.start.empty()) {
-    if (p.first_byte != 0 && p.first_byte != 255) {
-      ++p.first_byte;
-      p.view = {};
-    } else {
-      p.is_complete = true;
-    }
-  }
+  if (p.start.empty()) p.is_complete = true;
   if (p.is_dry() || is_wanted_ahead(p)) ask_page(number);
   go_on();
 }

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "client/client_channel.hpp"
-#include "client/history_keeper.hpp"
+#include "client/history_pin.hpp"
 #include "client/key_list.hpp"
 #include "client/process_mark.hpp"
 #include "core/api/operation.hpp"
@@ -59,7 +59,6 @@ class prefix_reading : public std::enable_shared_from_this<prefix_reading> {
     std::vector<kv::listed_key> ahead{};
     std::string start{};  // of the next page; see kv::start_of()
     kv::read_view view{};
-    unsigned char first_byte = 0;   // not 0: the request is for keys that begin with it
     bool is_settled = false;        // its partition has applied everything before the moment
     std::optional<error> denial{};  // the reader has no right to the key that settles it
     bool is_under_way = false;
@@ -76,7 +75,6 @@ class prefix_reading : public std::enable_shared_from_this<prefix_reading> {
   void ask_page(std::size_t number);
   void on_answer(std::size_t number, kv::operation_response response);
   void on_page(std::size_t number, kv::operation_response response);
-  bool begin_first_bytes(part& p, const error& failure) const;
   void go_on();
   void keep_history();
   std::vector<kv::exists_request> reads_to_hold();

@@ -23,7 +23,7 @@ struct request_origin {
 
 struct submit_options {
   std::chrono::milliseconds timeout{0};    // without the operation's wait at its node; 0: the client's timeout
-  std::optional<request_origin> origin{};  // needs nodes of format level 5; waits until one is reached
+  std::optional<request_origin> origin{};
 };
 
 }  // namespace kahuna::client

@@ -258,12 +258,6 @@ class reader {
   const std::optional<error>& failure() const { return failure_; }
   bool has(const std::string& name) const { return given_.contains(name); }
 
-  const std::vector<std::string>& doubts() const { return doubts_; }
-  void doubt(const std::string& name, const std::string& why) {
-    const auto& given = given_.at(name);
-    doubts_.push_back(given.origin + ": '" + given.value + "' " + why);
-  }
-
   void directory(const std::string& name, std::string& into) {
     const auto found = given_.find(name);
     if (found == given_.end() || failure_) return;
@@ -281,9 +275,7 @@ class reader {
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
     with_unit(name, into, least, most, {"a time", " ms", {"300ms", "5s", "7d"}}, [&](const std::string& value) -> std::optional<std::uint64_t> {
-      // Released nodes took M for minutes, and must still start.
-      const auto ms = parse_duration_ms(to_lower(value));
-      if (ms && !parse_duration_ms(value)) doubt(name, "is taken as minutes" + advice_on_time(value));
+      const auto ms = parse_duration_ms(value);
       return ms && *ms >= 0 ? std::optional(static_cast<std::uint64_t>(*ms)) : std::nullopt;
     });
   }
@@ -361,7 +353,6 @@ class reader {
 
   const settings& given_;
   std::optional<error> failure_;
-  std::vector<std::string> doubts_;
 };
 
 std::optional<std::string> take_members(const std::string& value, node_options& options) {
@@ -417,14 +408,13 @@ std::optional<std::string> take_list(const std::string& value, std::vector<std::
   return std::nullopt;
 }
 
-// Released nodes took such a size, so it draws only a warning.
-void doubt_cache_size(reader& read, const std::string& name, const std::string& size) {
-  if (const auto bytes = parse_whole<std::uint64_t>(size); bytes && *bytes < (1u << 20))
-    read.doubt(name, "allows only " + size + " bytes, so most keys are evicted; for mebibytes write " + size + "MiB, or give " +
-                         "the size in KiB if so little is meant");
+// A small number without a unit was probably meant in mebibytes.
+std::optional<std::string> doubt_cache_size(const std::string& size) {
+  if (const auto bytes = parse_whole<std::uint64_t>(size); !bytes || *bytes >= (1u << 20)) return std::nullopt;
+  return "allows only " + size + " bytes, so most keys would be evicted; for mebibytes write " + size + "MiB, or give the size in KiB if so little is meant";
 }
 
-std::optional<std::string> take_shares(reader& read, const std::string& value, node_options& options) {
+std::optional<std::string> take_shares(const std::string& value, node_options& options) {
   std::istringstream parts(value);
   for (std::string part; std::getline(parts, part, ',');) {
     const auto equals = part.rfind('=');
@@ -434,7 +424,7 @@ std::optional<std::string> take_shares(reader& read, const std::string& value, n
     if (std::ranges::any_of(options.ephemeral_shares, [&](const auto& share) { return share.first == prefix; }))
       return "has the prefix '" + prefix + "' twice; give it one size";
     options.ephemeral_shares.emplace_back(prefix, bytes);
-    doubt_cache_size(read, "ephemeral-shares", trim(part.substr(equals + 1)));
+    if (auto doubt = doubt_cache_size(trim(part.substr(equals + 1)))) return doubt;
   }
   return std::nullopt;
 }
@@ -533,21 +523,12 @@ result<node_options> parse(const settings& given) {
   read.choice<bool>("logs", options.shares_log, {{"own", false}, {"shared", true}});
   read.size("max-value-size", options.max_value_size, 1, 16u << 20);
   read.number("history-max-revisions", options.history_max_revisions, 0, many);
-  read.text("history-max-age", [&](const std::string& value) -> std::optional<std::string> {
-    const auto doubt = doubt_age_limit(value, "revisions");
-    // Released nodes took a minute or more, and must still start. They refused less, which would remove all history.
-    if (!doubt || parse_duration_ms(value) < 60'000) return doubt;
-    read.doubt("history-max-age", *doubt);
-    return std::nullopt;
-  });
+  read.text("history-max-age", [](const std::string& value) { return doubt_age_limit(value, "revisions"); });
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
-  read.text("ephemeral-max-bytes", [&](const std::string& value) -> std::optional<std::string> {
-    doubt_cache_size(read, "ephemeral-max-bytes", value);
-    return std::nullopt;
-  });
+  read.text("ephemeral-max-bytes", doubt_cache_size);
   options.is_ephemeral_max_given = read.has("ephemeral-max-bytes");
-  read.text("ephemeral-shares", [&](const std::string& value) { return take_shares(read, value, options); });
+  read.text("ephemeral-shares", [&](const std::string& value) { return take_shares(value, options); });
   read.text("memory", [&](const std::string& value) -> std::optional<std::string> {
     options.memory_bytes = parse_bytes(value).value_or(0);
     if (options.memory_bytes >= memory_bytes_min && options.memory_bytes <= many) return std::nullopt;
@@ -580,7 +561,6 @@ result<node_options> parse(const settings& given) {
   read.choice<std::string>("log-level", options.log_level, levels);
   read.choice<config::log_format>("log-format", options.log_format, {{"text", config::log_format::text}, {"json", config::log_format::json}});
   if (read.failure()) return *read.failure();
-  options.doubtful_units = read.doubts();
   if (auto failure = check_together(options)) return std::move(*failure);
   return options;
 }

@@ -74,7 +74,6 @@ struct node_options {
   config::log_format log_format = config::log_format::text;
   std::string empty_config;      // the file of --config, where it sets nothing
   std::vector<std::string> doubtful_variables;  // a sentence for each that is no option, but was probably meant as one
-  std::vector<std::string> doubtful_units;      // a sentence for each that was probably meant with another unit
 };
 
 // Returns the options that all nodes should have alike, where they are not the defaults: "--logs own".

@@ -101,13 +101,6 @@ struct access_news {
   }
 };
 
-template <>
-inline constexpr std::array<growth, 2> growths_of<access_reply>{{{3, 0}, {9, 1}}};
-template <>
-inline constexpr std::array<growth, 2> growths_of<access_news>{{{3, 0}, {9, 1}}};
-template <>
-inline constexpr std::array<growth, 4> growths_of<access::access_command>{{{3, 12}, {5, 14}, {6, 15}, {8, 17}}};
-
 }  // namespace kahuna::messages
 
 BOOST_CLASS_VERSION(kahuna::messages::access_reply, 1)

@@ -35,7 +35,7 @@
 namespace kahuna::messages {
 
 // Protocol versions are format levels: after the welcome, frames are written at the level that it names.
-inline constexpr std::uint16_t protocol_version_min = format_level_first;
+inline constexpr std::uint16_t protocol_version_min = format_level_min;
 inline constexpr std::uint16_t protocol_version_max = format_level_max;
 
 inline constexpr std::uint32_t handshake_frame_bytes_max = 4096;
@@ -193,7 +193,7 @@ struct client_request {
   // writes earlier ones applied: they refuse such a write, and also one without a term.
   term_id term;
   kv::operation op;
-  // Only from clients: the node derives the request's identity from it. Sent to nodes of format level 5 or newer.
+  // Only from clients: the node derives the request's identity from it.
   std::optional<request_origin> origin{};
   // A follower answers this read itself, or refuses it with not_leader. Otherwise it would forward the read to the leader.
   bool is_for_follower = false;
@@ -369,11 +369,11 @@ struct node_condition {
   std::uint32_t sync_us = 0;           // recent duration of a sync of its log; 0: there was none
   messages::openness openness = messages::openness::unknown;
   std::uint64_t certificate_until_ms = 0;  // Unix time at which its certificate expires; 0: it has none
-  std::string program_version{};           // of kahuna-node; "": format level 4 or older
+  std::string program_version{};           // of kahuna-node
   std::string http_address{};              // where it serves the HTTP API: "https://n1.example:4871"; "": nowhere
   std::uint64_t start = 0;                 // random number of this start of the node; 0: not reported
   bool is_ready = false;                   // it has caught up with all that it holds
-  std::uint32_t busy_percent = 0;          // of a core, used by its busiest thread; 0 from format level 8
+  std::uint32_t busy_percent = 0;          // always 0; only a new format level can remove it
   bool may_share_logs = false;             // its setting --logs
   routing::leader_report led{};
   std::vector<routing::history_usage> history{};  // summed over its replicas, by rising prefix
@@ -441,22 +441,3 @@ BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 4)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 5)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
-
-namespace kahuna::messages {
-template <>
-inline constexpr std::array<growth, 2> growths_of<welcome>{{{1, 0}, {5, 1}}};
-template <>
-inline constexpr std::array<growth, 3> growths_of<client_request>{{{1, 0}, {5, 1}, {7, 2}}};
-template <>
-inline constexpr std::array<growth, 5> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}, {8, 3}, {9, 4}}};
-template <>
-inline constexpr std::array<growth, 3> growths_of<cluster_request>{{{1, 0}, {6, 1}, {8, 2}}};
-template <>
-inline constexpr std::array<growth, 5> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}, {8, 4}}};
-template <>
-inline constexpr std::array<growth, 6> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}, {8, 4}, {9, 5}}};
-template <>
-inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 11}}};
-template <>
-inline constexpr std::array<growth, 2> growths_of<routing::join_cluster>{{{1, 0}, {5, 1}}};
-}  // namespace kahuna::messages

@@ -1,4 +1,4 @@
-// The kinds of frames: which peers may send each, since which format level, and with which right.
+// The kinds of frames: which peers may send each, and with which right.
 //
 // The receiver checks this before it reads the body, and closes the connection on a violation.
 #pragma once
@@ -11,7 +11,6 @@
 #include <optional>
 
 #include "core/access/access_record.hpp"
-#include "core/base/format_level.hpp"
 #include "messages/client_protocol.hpp"
 
 namespace kahuna::messages {
@@ -44,7 +43,6 @@ class frame_senders {
 struct frame_row {
   frame_kind kind;
   frame_senders from;
-  format_level level = format_level_first;  // older peers do not know it
   // The right that a client needs for the whole frame. Without one a login is enough, or the contents are checked
   // (core/access/needs.hpp).
   std::optional<access::right> right{};
@@ -59,34 +57,34 @@ inline constexpr auto frame_rows = [] {
       {frame_kind::refusal, {greeted_node}},
       {frame_kind::ping, {client, node}},
       {frame_kind::pong, {node_of_client, node_of_node}},
-      {frame_kind::login, {newcomer}, 3},
-      {frame_kind::challenge, {greeted_node}, 3},
-      {frame_kind::proof, {newcomer}, 3},
-      {frame_kind::verdict, {greeted_node}, 3},
+      {frame_kind::login, {newcomer}},
+      {frame_kind::challenge, {greeted_node}},
+      {frame_kind::proof, {newcomer}},
+      {frame_kind::verdict, {greeted_node}},
       {frame_kind::client_requests, {client}},
       {frame_kind::client_replies, {node_of_client}},
       {frame_kind::leaders, {node, node_of_client}},
-      {frame_kind::cluster_request, {client}, 1, access::right::observe},
+      {frame_kind::cluster_request, {client}, access::right::observe},
       {frame_kind::cluster_reply, {node_of_client, node_of_node}},
-      {frame_kind::transfer_leader, {client}, 1, access::right::operate},
+      {frame_kind::transfer_leader, {client}, access::right::operate},
       {frame_kind::membership_request, {client}},
       {frame_kind::membership_reply, {node_of_client, node_of_node}},
       {frame_kind::map_news, {node, node_of_client}},
-      {frame_kind::merge_files, {client}, 2, access::right::operate},
+      {frame_kind::merge_files, {client}, access::right::operate},
       {frame_kind::peer_messages, {node}},
       {frame_kind::forwarded_requests, {node}},
       {frame_kind::forwarded_replies, {node}},
       {frame_kind::group_order, {node}},
       {frame_kind::group_report, {node}},
-      {frame_kind::node_condition, {node}, 2},
-      {frame_kind::access_request, {client}, 3},
-      {frame_kind::access_reply, {node_of_client, node_of_node}, 3},
-      {frame_kind::access_news, {node}, 3},
-      {frame_kind::introduction, {judged_node, node, greeted_node}, 5},
-      {frame_kind::leadership_question, {node}, 5},
-      {frame_kind::leadership_answer, {node_of_node}, 5},
-      {frame_kind::act_for, {newcomer}, 5},
-      {frame_kind::relayed_order, {client, node}, 7},
+      {frame_kind::node_condition, {node}},
+      {frame_kind::access_request, {client}},
+      {frame_kind::access_reply, {node_of_client, node_of_node}},
+      {frame_kind::access_news, {node}},
+      {frame_kind::introduction, {judged_node, node, greeted_node}},
+      {frame_kind::leadership_question, {node}},
+      {frame_kind::leadership_answer, {node_of_node}},
+      {frame_kind::act_for, {newcomer}},
+      {frame_kind::relayed_order, {client, node}},
   });
 }();
 
@@ -101,7 +99,6 @@ static_assert(std::all_of(frame_rows.begin(), frame_rows.end(),
 // Empty: no frame has this number.
 constexpr frame_senders senders_of(frame_kind kind) { return row_of(kind).from; }
 constexpr bool may_send(frame_sender sender, frame_kind kind) { return senders_of(kind).contains(sender); }
-constexpr format_level level_of(frame_kind kind) { return row_of(kind).level; }
 constexpr std::optional<access::right> right_for(frame_kind kind) { return row_of(kind).right; }
 
 }  // namespace kahuna::messages

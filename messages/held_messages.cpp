@@ -34,12 +34,12 @@ void held_messages::hold(held_item item) {
   held_.push_back(std::move(item));
 }
 
-void held_messages::hold_back(std::vector<peer_envelope>& collected, std::size_t under_way_bytes, sending how) {
+void held_messages::hold_back(std::vector<peer_envelope>& collected, std::size_t under_way_bytes) {
   std::vector<peer_envelope> passing;
   for (auto& envelope : collected) {
     const auto bytes = item_bytes(envelope);
     const bool is_late = (bytes >= large_bytes_min && under_way_bytes >= under_way_bytes_max) ||
-                         (bytes >= parted_bytes_min && how == sending::in_parts);
+                         bytes >= parted_bytes_min;
     if (!is_in_order(envelope) || (!is_late && !held_of_.contains(envelope.partition))) {
       under_way_bytes += bytes;
       passing.push_back(std::move(envelope));

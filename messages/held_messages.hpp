@@ -32,10 +32,8 @@ class held_messages {
   // Where more waits the other node takes too little. It is the largest value for each of 16 partitions.
   static constexpr std::size_t bytes_max = 256 << 20;
 
-  enum class sending : std::uint8_t { whole, in_parts };
-
   // Takes out of `collected` what has to wait, where so many bytes are on their way.
-  void hold_back(std::vector<peer_envelope>& collected, std::size_t under_way_bytes, sending how = sending::whole);
+  void hold_back(std::vector<peer_envelope>& collected, std::size_t under_way_bytes);
   // Those that are sent in parts.
   void hold_back(std::vector<forwarded_request>& collected) { hold_large(collected); }
   void hold_back(std::vector<forwarded_reply>& collected) { hold_large(collected); }

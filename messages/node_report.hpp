@@ -6,11 +6,8 @@
 
 #include "core/base/activity.hpp"
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 
 namespace kahuna::messages {
-
-inline constexpr format_level format_level_of_reports = 8;
 
 struct node_resources {
   // Of the file system that has the data directory, without the space that it reserves for root. Both are 0 if it is unknown.

@@ -75,8 +75,3 @@ struct forwarded_replies {
 }  // namespace kahuna::messages
 
 BOOST_CLASS_VERSION(kahuna::messages::forwarded_request, 1)
-
-namespace kahuna::messages {
-template <>
-inline constexpr std::array<growth, 2> growths_of<forwarded_request>{{{1, 0}, {3, 1}}};
-}  // namespace kahuna::messages

@@ -24,6 +24,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "messages/connection/open_files.hpp"
 #include "node/recovery/damaged_data.hpp"
+#include "node/crash_report.hpp"
 #include "node/large_blocks.hpp"
 #include "node/node.hpp"
 #include "node/program_file.hpp"
@@ -38,7 +39,7 @@ extern const char* malloc_conf;
 const char* malloc_conf = "narenas:4,background_thread:true,dirty_decay_ms:5000,muzzy_decay_ms:0,oversize_threshold:4194304";
 }
 
-// Found by older nodes that still run when this program has taken the place of theirs.
+// Found by a node that still runs when this program has taken the place of its own.
 extern "C" {
 extern const char kahuna_node_version_mark[];
 [[gnu::used]] const char kahuna_node_version_mark[] = KAHUNA_NODE_VERSION_MARK KAHUNA_VERSION;
@@ -76,6 +77,13 @@ using kahuna::actors::die;
 using kahuna::actors::fatal_status;
 using kahuna::actors::status_of;
 
+// The reason comes first, since the trace may fail.
+[[noreturn]] void die_with_trace(fatal_status status, const std::string& message) {
+  fail(static_cast<int>(status), message);
+  kahuna::node::write_stack_trace(static_cast<int>(status));
+  ::_exit(static_cast<int>(status));
+}
+
 [[noreturn]] void die_of_exception() {
   auto status = fatal_status::failed;
   std::string what = "of no known type";
@@ -89,23 +97,25 @@ using kahuna::actors::status_of;
     what = e.what();
   } catch (...) {
   }
-  die(status, "an exception was not caught: " + what);
+  die_with_trace(status, "an exception was not caught: " + what);
 }
 
 // Of a library: what it had to say is written already.
 void die_of_abort(int) {
   constexpr std::string_view text = "kahuna-node: a library ended the process, see above\n";
   static_cast<void>(::write(STDERR_FILENO, text.data(), text.size()));
+  kahuna::node::write_stack_trace(static_cast<int>(fatal_status::failed));
   ::_exit(static_cast<int>(fatal_status::failed));
 }
 
 // Whatever broke, and on whichever thread: the exit status is the documented one.
 void end_with_status_where_rules_are_broken() {
   kahuna::set_check_handler([](const char* file, int line, const char* expression, const std::string& values) {
-    die(fatal_status::failed, std::string(file) + ":" + std::to_string(line) + ": check failed: " + expression + values);
+    die_with_trace(fatal_status::failed, std::string(file) + ":" + std::to_string(line) + ": check failed: " + expression + values);
   });
   std::set_terminate(die_of_exception);
   std::signal(SIGABRT, die_of_abort);
+  kahuna::node::trace_fatal_signals();
 }
 
 #ifdef KAHUNA_FAULT_POINTS
@@ -179,7 +189,7 @@ class interruptible_start {
   std::thread thread_;  // the last: it uses the others
 };
 
-std::variant<std::unique_ptr<kahuna::node::running_node>, kahuna::node::start_failure> start(const kahuna::config::node_options& options,
+kahuna::result<std::unique_ptr<kahuna::node::running_node>, kahuna::node::start_failure> start(const kahuna::config::node_options& options,
                                                                                              const sigset_t& signals) {
   const interruptible_start guard(signals);
   return kahuna::node::running_node::start(options);
@@ -257,12 +267,13 @@ int main(int argc, char** argv) {
   }
 
   auto started = start(options, signals);
-  if (const auto* failure = std::get_if<kahuna::node::start_failure>(&started)) {
-    if (failure->exit_status != static_cast<int>(fatal_status::damaged)) return fail(failure->exit_status, failure->message);
-    const auto damage = kahuna::node::begin_anew_if_damaged(options, {kahuna::errc::data_corrupted, failure->message});
-    return fail(failure->exit_status, damage.message);
+  if (!started) {
+    const auto& failure = started.error();
+    if (failure.exit_status != static_cast<int>(fatal_status::damaged)) return fail(failure.exit_status, failure.message);
+    const auto damage = kahuna::node::begin_anew_if_damaged(options, {kahuna::errc::data_corrupted, failure.message});
+    return fail(failure.exit_status, damage.message);
   }
-  auto& node = *std::get<std::unique_ptr<kahuna::node::running_node>>(started);
+  auto& node = *started.value();
 
   // The port serves. What else there is to wait for takes other nodes, which may be waiting for this one to be started.
   kahuna::node::systemd_notify notice(std::getenv("NOTIFY_SOCKET"));

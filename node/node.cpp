@@ -47,14 +47,13 @@ void running_node::watch_security() {
 void running_node::watch_history() {
   auto& node = *implementation_;
   if (!node.options.redis || node.options.is_temporary) return;
-  // A new cluster gets its rules in the map that raises its level, so the level is read first.
-  const auto level = node.level.get();
+  // A new cluster gets its rules with its first stored map, so this is read first.
+  const bool is_formed = node.level.is_formed();
   const auto history = node.http_places->history();
   const bool has_rule = routing::longest_match(history.rules, "redis0:") != history.rules.end();
-  const bool is_unlimited = level != format_level_first && !has_rule && history.age_ms_max.value_or(node.options.history_max_age_ms) == 0;
+  const bool is_unlimited = is_formed && !has_rule && history.age_ms_max.value_or(node.options.history_max_age_ms) == 0;
   if (std::exchange(node.has_warned_of_history, is_unlimited) == is_unlimited) return;
-  const std::string trouble = "the Redis port is open and history is kept forever, so sessions will fill the disk; " +
-                              std::string(level < routing::history_rule::level_min ? "upgrade all nodes, and then " : "") +
+  const std::string trouble = "the Redis port is open and history is kept forever, so sessions will fill the disk; "
                               "limit it for database 0 and each other one in use, as in: cluster set history redis0: 1h";
   if (is_unlimited) node.events->write(severity::warn, "history has no limit", {{"reason", trouble}});
   tell_trouble("unlimited history", is_unlimited ? trouble : "");

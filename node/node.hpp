@@ -3,9 +3,9 @@
 
 #include <memory>
 #include <string>
-#include <variant>
 
 #include "config/node_options.hpp"
+#include "core/base/errc.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::persistence {
@@ -25,7 +25,7 @@ class running_node {
  public:
   // Opens the data directory, binds the ports and starts the actors. Nothing is written before everything that the
   // operator could have got wrong is checked.
-  static std::variant<std::unique_ptr<running_node>, start_failure> start(const config::node_options& options);
+  static result<std::unique_ptr<running_node>, start_failure> start(const config::node_options& options);
 
   // Why the node is not ready, and for whom it waits; empty: it is ready (docs/operate/monitoring.md, "When a node is ready").
   std::string waits_for();

@@ -183,9 +183,9 @@ void running_node::implementation::wire() {
   settings->hosted = std::move(hosted);
   settings->open = [this](partition_id id, const routing::partition_map& map) {
     auto opened = open_replica(id, replica::beginning_of_added(map, member.self, id));
-    if (const auto* failure = std::get_if<start_failure>(&opened))
-      actors::die(static_cast<actors::fatal_status>(failure->exit_status), failure->message);
-    return std::move(std::get<actors::hosted_replica>(opened));
+    if (!opened)
+      actors::die(static_cast<actors::fatal_status>(opened.error().exit_status), opened.error().message);
+    return std::move(opened.value());
   };
   settings->remember = [this](const routing::partition_map& newest) {
     if (const auto failure = directory->remember(newest))
@@ -195,7 +195,7 @@ void running_node::implementation::wire() {
     // Raised only once the map is on disk.
     if (newest.level > level.get())
       events->write(severity::info, "format level raised", {{"level", std::to_string(newest.level)}});
-    level.note_formed(routing::formed_at_ms(newest.version));
+    if (routing::is_formed(newest)) level.note_formed(routing::formed_at_ms(newest.version));
     level.raise(newest.level);
     static_cast<void>(secured.expect_members(newest.members.size()));
   };

@@ -105,7 +105,6 @@ ports::common::front_settings running_node::implementation::front_settings() con
     return reached;
   };
   settings.identity = [places = http_places] { return places->identity(); };
-  settings.level = [this] { return level.get(); };
   settings.value_bytes_max = static_cast<std::uint32_t>(options.max_value_size);
   settings.memory = http_budget;
   return settings;

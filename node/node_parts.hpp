@@ -18,7 +18,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include <caf/all.hpp>
@@ -127,7 +126,7 @@ struct running_node::implementation {
   void spawn_disk_actors();
   void on_room(const actors::disk_reading& now);
   actors::link_handle spawn_link(const routing::member& peer);
-  std::variant<actors::hosted_replica, start_failure> open_replica(partition_id id, const replica::beginning& first);
+  result<actors::hosted_replica, start_failure> open_replica(partition_id id, const replica::beginning& first);
   std::optional<start_failure> open_replicas();
   void wire();
   std::optional<actors::node_status> status();

@@ -38,7 +38,7 @@ persistence::write_behind_limits gathering_of(const config::memory_plan& memory,
 }  // namespace
 
 // Also called by the replica_host for new replicas.
-std::variant<actors::hosted_replica, start_failure> running_node::implementation::open_replica(
+result<actors::hosted_replica, start_failure> running_node::implementation::open_replica(
     partition_id id, const replica::beginning& first) {
   const auto fatal = [this](const error& e) {
     const auto told = begin_anew_if_damaged(options, e);
@@ -150,8 +150,8 @@ std::optional<start_failure> running_node::implementation::open_replicas() {
       continue;
     }
     auto opened = open_replica(id, founded ? *founded : replica::beginning_of_added(member.newest, member.self, id));
-    if (auto* failure = std::get_if<start_failure>(&opened)) return std::move(*failure);
-    hosted.emplace(id, std::move(std::get<actors::hosted_replica>(opened)));
+    if (!opened) return opened.error();
+    hosted.emplace(id, std::move(opened.value()));
   }
   // A rescue learns only from the stores that the guests have begun in their hosts' logs.
   if (may_form_otherwise && member.newest.is_formed_as_planned)

@@ -27,7 +27,7 @@ start_failure failure_of(const persistence::open_failure& wrong) {
   return {wrong.is_out_of_room ? out_of_room : wrong.is_damage ? 4 : 2, wrong.message};
 }
 
-std::variant<std::unique_ptr<running_node>, start_failure> running_node::start(const config::node_options& options) {
+result<std::unique_ptr<running_node>, start_failure> running_node::start(const config::node_options& options) {
   auto impl = std::make_unique<implementation>(options);
   if (auto failure = impl->start()) {
     impl->stop_actors();
@@ -42,13 +42,17 @@ std::optional<start_failure> running_node::implementation::start() {
   if (const auto failure = secured.open()) return start_failure{2, failure->message};
   const auto choice = secured.choice();
   auto inspected = persistence::data_directory::inspect(options.data_dir);
-  if (const auto* wrong = std::get_if<persistence::open_failure>(&inspected)) return failure_of(*wrong);
-  auto& found = std::get<std::optional<persistence::identity>>(inspected);
+  if (!inspected) return failure_of(inspected.error());
+  auto& found = inspected.value();
+  if (found && found->is_lifted) {
+    if (auto refusal = why_not_to_lift(*found, options.election_timeout_ms, choice)) return start_failure{2, options.data_dir + ": " + *refusal};
+    events->write(severity::info, "migrating the data directory", {{"level", std::to_string(found->newest.level)}});
+  }
   // A founder that was refused before it voted has a directory, but no data.
   if (found && found->is_founder && options.rejoin) {
     const auto given_up = persistence::data_directory::give_up_unused(options.data_dir, *found, end_by);
-    if (const auto* wrong = std::get_if<persistence::open_failure>(&given_up)) return failure_of(*wrong);
-    if (std::get<bool>(given_up)) found.reset();
+    if (!given_up) return failure_of(given_up.error());
+    if (given_up.value()) found.reset();
   }
   if (found)
     if (const auto wrong = form_as_restarted(options.data_dir, *found, end_by)) return failure_of(*wrong);
@@ -57,9 +61,9 @@ std::optional<start_failure> running_node::implementation::start() {
   auto rejoined = rejoin_if_noted(options, found, choice, *events);
   replaced_ms = persistence::data_directory::inspect_rejoin(options.data_dir).rejoined_ms;
   auto kept = persistence::data_directory::inspect_access(options.data_dir);
-  if (const auto* wrong = std::get_if<persistence::open_failure>(&kept)) return failure_of(*wrong);
-  access = std::make_shared<actors::shared_access_record>(std::move(std::get<access::access_record>(kept)));
-  std::variant<membership, start_failure> agreed = start_failure{};
+  if (!kept) return failure_of(kept.error());
+  access = std::make_shared<actors::shared_access_record>(std::move(kept.value()));
+  result<membership, start_failure> agreed = start_failure{};
   // A node with data knows its cluster: it does not join another one, and has lost nothing.
   if (rejoined) {
     agreed = std::move(*rejoined);
@@ -73,9 +77,9 @@ std::optional<start_failure> running_node::implementation::start() {
   } else {
     agreed = found_cluster(options);
   }
-  if (auto* failure = std::get_if<start_failure>(&agreed)) return std::move(*failure);
-  member = std::move(std::get<membership>(agreed));
-  level.note_formed(routing::formed_at_ms(member.newest.version));
+  if (!agreed) return agreed.error();
+  member = std::move(agreed.value());
+  if (routing::is_formed(member.newest)) level.note_formed(routing::formed_at_ms(member.newest.version));
   level.raise(member.newest.level);
   if (const auto failure = secured.expect_members(member.newest.members.size())) return start_failure{2, failure->message};
   acquaintances = std::make_shared<actors::shared_acquaintances>(member.self, member.incarnation);
@@ -107,10 +111,6 @@ std::optional<start_failure> running_node::implementation::start() {
     if (peer.id != member.self && !routing::is_superseded(member.newest, peer)) links[peer.id] = spawn_link(peer);
   if (auto failure = open_replicas()) return failure;
   wire();
-  for (const auto& doubt : options.doubtful_units) {
-    events->write(severity::warn, "doubtful unit", {{"reason", doubt}});
-    actors::post(cluster, actors::trouble_told{"unit: " + doubt, doubt});
-  }
   events->write(severity::info, "started",
                 {{"listen", options.listen.text()},
                  {"bound", bound},
@@ -172,8 +172,8 @@ std::optional<start_failure> running_node::implementation::open_data() {
   auto opened = persistence::data_directory::open(options.data_dir, identity, fatal, options.disk_reserve_bytes, &pace.calls(),
                                                   member.known, [report = damages](const error& e) { report->note(e.message); },
                                                   {memory.block_cache, memory.memtable});
-  if (const auto* wrong = std::get_if<persistence::open_failure>(&opened)) return failure_of(*wrong);
-  directory = std::move(std::get<std::unique_ptr<persistence::data_directory>>(opened));
+  if (!opened) return failure_of(opened.error());
+  directory = std::move(opened.value());
   budget = routing::budget_of(disk->look().marks);
   // A memtable that fills up before the flush would be written as a file of its own.
   budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, directory->memtable_bytes() / 4 * 3);

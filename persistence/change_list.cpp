@@ -235,7 +235,7 @@ void change_list::add_older(const kv::mutation& written) {
     put_row(kv::change_row::kind::expires, expiry, written.key, written.version.revision);
 }
 
-void change_list::append(const std::vector<kv::mutation>& mutations, timestamp before, timestamp upto, bool with_extensions) {
+void change_list::append(const std::vector<kv::mutation>& mutations, timestamp before, timestamp upto) {
   using kind = kv::change_row::kind;
   ordered_.clear();
   bool is_in_order = true;
@@ -251,7 +251,7 @@ void change_list::append(const std::vector<kv::mutation>& mutations, timestamp b
       // The key's former expiry is later than this.
       if (looked_upto_.empty()) looked_upto_ = key_of(row_kind, version.modified).substr(prefix_.size());
       note_extended(mutation);
-      if (with_extensions && !KAHUNA_PLANTED("changes.extension_not_listed")) {
+      if (!KAHUNA_PLANTED("changes.extension_not_listed")) {
         put_row(kind::extended, version.modified, mutation.key, version.revision);
         to_look_at_ += looked_at_for_each;
       }

@@ -50,7 +50,7 @@ class change_list {
   // data_corrupted.
   std::optional<error> open(std::string prefix, timestamp applied);
 
-  // The list begins with the first entry after the cluster's format level includes it.
+  // The list begins with the first entry, or with the migration of data that has none.
   bool has_begun() const { return begins_after_.has_value(); }
   // Requires that it has not begun. `after`: changes up to here may be missing; 0: none.
   void begin(timestamp after);
@@ -62,9 +62,8 @@ class change_list {
   // Requires that the list has begun. Ignores versions that never expire, or expired before the list.
   void add_older(const kv::mutation& written);
 
-  // Adds the writes of one entry. `before`: the highest stamp applied before it; `upto`: including it. `with_extensions`: the
-  // cluster's format level has rows for them.
-  void append(const std::vector<kv::mutation>& mutations, timestamp before, timestamp upto, bool with_extensions = true);
+  // Adds the writes of one entry. `before`: the highest stamp applied before it; `upto`: including it.
+  void append(const std::vector<kv::mutation>& mutations, timestamp before, timestamp upto);
   // To be called before each checkpoint.
   void checkpoint();
   // No row before this Unix time is requested any more, and none before the `unlisted_below_ms` of its key's scope.

@@ -19,6 +19,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
 #include "persistence/failed_reads.hpp"
+#include "persistence/migration/lift.hpp"
 #include "persistence/record.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 
@@ -77,11 +78,10 @@ std::optional<open_failure> write_identity(const std::string& path, const identi
   return write_record(path, identity_name, encode_record(identity_name, id, format_level_first));
 }
 
-// With the newest map at its own level, where that is above the first one.
+// With the newest map at its own level.
 std::optional<open_failure> write_whole_identity(const std::string& path, identity& id) {
   id.format_version = id.newest.noted_level;
-  if (id.format_version > format_level_first)
-    if (auto failure = write_record(path, newest_map_name, encode_record(newest_map_name, id.newest, id.newest.noted_level))) return failure;
+  if (auto failure = write_record(path, newest_map_name, encode_record(newest_map_name, id.newest, id.newest.noted_level))) return failure;
   return write_identity(path, id);
 }
 
@@ -113,7 +113,7 @@ open_failure unreadable_file(const std::string& file, const small_file& read) {
 
 // What the identity has no room for. A crash between the two writes leaves the newer one here.
 std::optional<open_failure> read_newest_map(const std::string& path, identity& id) {
-  if (id.format_version == format_level_first) return std::nullopt;
+  if (!has_newest_map(id)) return std::nullopt;
   const auto file = path + '/' + newest_map_name;
   const auto read = read_small_file(file);
   if (read.is_unreadable()) return unreadable_file(file, read);
@@ -196,10 +196,8 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
   if (found->format_version > format_level_max)
     return usage(path + ": has the format of a newer version; start that version");
   if (!found->is_complete) return std::optional<identity>();
-  // Written by a version that knew of no changes.
-  if (found->map.placements.empty()) routing::complete_formed(found->map);
-  if (found->newest.members.empty()) found->newest = found->map;
   if (auto wrong = read_newest_map(path, *found)) return std::move(*wrong);
+  lift(*found);
   if (!routing::is_well_formed(found->map) || !routing::is_well_formed(found->newest))
     return damage(file + ": holds a partition map that is none; restore it from a copy, or replace this node");
   return std::optional(std::move(*found));
@@ -286,8 +284,8 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
 
   // Under the lock: nobody changes it between the look and the opening.
   auto inspected = inspect(path);
-  if (auto* wrong = std::get_if<open_failure>(&inspected)) return std::move(*wrong);
-  const auto& found = std::get<std::optional<identity>>(inspected);
+  if (!inspected) return inspected.error();
+  const auto& found = inspected.value();
   const bool is_new = !found.has_value();
   auto id = is_new ? expected : *found;
   if (is_new) {
@@ -295,6 +293,9 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
     if (auto wrong = write_identity(path, id)) return std::move(*wrong);
     for (const auto* leftover : {"log", "data", "log.synced", access_name, claimed_name}) fs::remove_all(path + '/' + leftover, failure);
   }
+  // Older programs must refuse the directory before its stores get anything new.
+  if (std::exchange(id.is_lifted, false))
+    if (auto wrong = write_whole_identity(path, id)) return std::move(*wrong);
 
   opened->room_ = std::make_shared<compaction_room>(buffer_bytes);
   // A compaction that the last run had no room for would otherwise fill the disk at once.
@@ -333,8 +334,8 @@ result<bool> data_directory::has_voted() const {
 
 open_result<bool> data_directory::form_anew(const std::string& path, const identity& found, const routing::partition_map& first, fatal_handler fatal) {
   auto opened = open(path, found, std::move(fatal));
-  if (auto* wrong = std::get_if<open_failure>(&opened)) return std::move(*wrong);
-  const auto& directory = std::get<std::unique_ptr<data_directory>>(opened);
+  if (!opened) return opened.error();
+  const auto& directory = opened.value();
   const auto has_voted = directory->has_voted();
   if (!has_voted) return failure_of(has_voted.error(), path + "/log");
   if (*has_voted) return false;
@@ -347,8 +348,8 @@ open_result<bool> data_directory::form_anew(const std::string& path, const ident
 
 open_result<bool> data_directory::give_up_unused(const std::string& path, const identity& found, fatal_handler fatal) {
   auto opened = open(path, found, std::move(fatal));
-  if (auto* wrong = std::get_if<open_failure>(&opened)) return std::move(*wrong);
-  const auto has_voted = std::get<std::unique_ptr<data_directory>>(opened)->has_voted();
+  if (!opened) return opened.error();
+  const auto has_voted = opened.value()->has_voted();
   if (!has_voted) return failure_of(has_voted.error(), path + "/log");
   if (*has_voted) return false;
   auto id = found;
@@ -363,7 +364,7 @@ std::optional<open_failure> data_directory::remember(const routing::partition_ma
 }
 
 std::optional<open_failure> data_directory::remember(const access::access_record& newest) {
-  return write_record(path_, access_name, encode_record(access_name, newest, access::level_needed_by(newest)));
+  return write_record(path_, access_name, encode_record(access_name, newest, identity_.newest.noted_level));
 }
 
 bool data_directory::is_open_to_others() const {

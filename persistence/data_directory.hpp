@@ -3,7 +3,7 @@
 //   LOCK        held (flock) while a node runs on the directory
 //   identity    one sealed record: format version, node, incarnation, partition maps; written before anything else, and whenever the
 //               map has changed. Always at format level 1, so that an older program can read that the directory is not for it
-//   newest-map  the newest partition map at the cluster's format level, once that is above 1; written before the identity
+//   newest-map  the newest partition map at the cluster's format level; written before the identity
 //   access      the newest record of users and rights; missing: the first one. For its owner's eyes only
 //   log/        the Raft logs (raft_log_store.hpp)          log.synced   its last synced batch
 //   data/       the key/value state (data_store.hpp)
@@ -21,7 +21,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "core/access/access_record.hpp"
@@ -37,13 +36,14 @@
 namespace kahuna::persistence {
 
 struct identity {
-  std::uint32_t format_version = format_level_first;  // the level that its cluster has noted: older programs keep away
+  std::uint32_t format_version = format_level_min;  // the level that its cluster has noted: older programs keep away
   node_id node;
   std::uint64_t incarnation = 0;  // drawn at random when the directory was made; another number is another disk
   routing::partition_map map;     // as the cluster was formed, or as it was when the node joined it
   bool is_complete = false;
   bool is_founder = true;         // it was there when the cluster was formed, and holds what it was to hold then
   routing::partition_map newest;  // that the node has heard of
+  bool is_lifted = false;         // the files still have a level below format_level_min (migration/lift.hpp); not stored
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -73,7 +73,7 @@ struct open_failure {
 open_failure damage_at(const std::string& path, const error& why);
 
 template <class T>
-using open_result = std::variant<T, open_failure>;
+using open_result = result<T, open_failure>;
 
 class data_directory {
  public:
@@ -101,7 +101,7 @@ class data_directory {
   // Deletes some files of that folder, and returns whether nothing is left of it.
   static bool delete_damaged(const std::string& path);
 
-  // Opens the stores, creating directory and stores where inspect() found nothing. Holds the lock.
+  // Opens the stores, creating directory and stores where inspect() found nothing. Stores a lifted identity first. Holds the lock.
   // `reserve_wanted`: of the disk (core/routing/disk_room.hpp). `calls`, which outlives it, is told whenever somebody may wait for the disk.
   // `met`: members that a new directory is to know from the beginning. `damaged`: see damage_handler.
   static open_result<std::unique_ptr<data_directory>> open(const std::string& path, const identity& expected, fatal_handler fatal,

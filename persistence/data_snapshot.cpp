@@ -37,9 +37,9 @@ struct snapshot_piece {
   }
 };
 
-// A number never changes its meaning. What was there before format level 4 has its place in replicated_families; then comes the
-// applied_state, and after it the other families, which older programs would take for one.
-constexpr std::size_t applied_state_number = first_replicated_families;
+// A number never changes its meaning. The first three of replicated_families have their places; then comes the
+// applied_state, and after it the other families.
+constexpr std::size_t applied_state_number = 3;
 
 constexpr std::size_t number_of(std::size_t place) { return place < applied_state_number ? place : place + 1; }
 
@@ -92,15 +92,13 @@ bool data_store::is_empty_place(bool is_second) const {
 class data_store::view final : public kv::snapshot_view {
  public:
   // Replicas that have applied the same entries have the same view, but for their lists of changes: where these begin and are cut into records, and
-  // which void rows are not erased yet. Their indexes differ likewise, and are empty before their format level. What is each one's own is left out.
+  // which void rows are not erased yet. Their indexes differ likewise. What is each one's own is left out.
   explicit view(const data_store& store)
       : store_(store.store_), partition_(store.partition_), level_(store.level_), prefix_(store.prefix()), applied_(store.applied_) {
     applied_.is_in_second_place = false;
     applied_.snapshot = {};
-    // A node that has begun a list of changes may not have heard of the level again since it started.
-    const bool is_whole = store.level_->get() >= kv::format_level_of_coordination || store.changes_.has_begun();
-    for (std::size_t place = 0; place < (is_whole ? replicated_families.size() : first_replicated_families); ++place)
-      cursors_.push_back(store.store_->cursor(replicated_families[place], range_of_prefix(prefix_), reading::at_length, stepping::with_gaps));
+    for (const auto f : replicated_families)
+      cursors_.push_back(store.store_->cursor(f, range_of_prefix(prefix_), reading::at_length, stepping::with_gaps));
   }
 
   result<piece> next(std::size_t bytes_max) override {
@@ -133,7 +131,7 @@ class data_store::view final : public kv::snapshot_view {
       }
       if (auto damage = cursor.damage()) return damaged_key(partition_, {}, damage->message);
     }
-    out.records.push_back({static_cast<std::uint8_t>(applied_state_number), {}, messages::encode(applied_, applied_.level(level_->get()))});
+    out.records.push_back({static_cast<std::uint8_t>(applied_state_number), {}, messages::encode(applied_, level_->get())});
     return piece{messages::encode(out, level_->get()), true};
   }
 

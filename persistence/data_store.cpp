@@ -23,8 +23,6 @@ constexpr char hold_kind = 'K';
 
 // Of values, while it is looked whether expiries are void: twice the largest one, so that this keeps pace with writing such.
 constexpr std::size_t looked_at_bytes_max = 2 << 20;
-// What reading a version costs besides its bytes, while the expiries of older versions are listed.
-constexpr std::size_t older_version_bytes = 512;
 
 }  // namespace
 
@@ -80,17 +78,15 @@ std::string data_store::session_key(std::uint64_t number) const {
 
 void data_store::apply(const kv::applied_effects& effects) {
   KAHUNA_CHECK(effects.index == applied_.index + 1, effects.index, applied_.index);
-  // Where there are sessions the cluster is at their level, also if this node has not heard of it.
-  if (!changes_.has_begun() && (level_->get() >= kv::format_level_of_coordination || effects.sessions != nullptr)) begin_list();
-  begin_index_if_due();
+  if (!changes_.has_begun()) begin_list();
+  if (!index_.has_begun()) begin_index();
   if (!effects.are_versions_stored) {
     if (effects.removals != nullptr) remove(*effects.removals, !effects.mutations->empty());
     put(*effects.mutations);
   }
   if (effects.transactions != nullptr) put(*effects.transactions);
   if (effects.sessions != nullptr) put(*effects.sessions);
-  if (changes_.has_begun())
-    changes_.append(*effects.mutations, applied_.stamp, effects.stamp, level_->get() >= kv::format_level_of_backups);
+  changes_.append(*effects.mutations, applied_.stamp, effects.stamp);
   applied_.index = effects.index;
   applied_.stamp = effects.stamp;
   if (effects.scopes != nullptr) applied_.scopes = *effects.scopes;
@@ -109,6 +105,23 @@ void data_store::erase_old_changes() {
   unwritten_.keep_pace();
 }
 
+std::optional<error> data_store::tend_index() {
+  const bool has_expiries = has_all_expiries();
+  if (!changes_.has_begun()) return std::nullopt;
+  if (!index_.has_begun()) begin_index();
+  if (auto damage = index_.erase_expired(applied_.stamp))
+    return error{damage->code, "partition " + std::to_string(partition_.value) + ": " + damage->message};
+  if (has_expiries && index_.building_after() != nullptr)
+    if (auto damage = build_index()) return damage;
+  // An idle partition would keep the erasures here, and the store would first see them at the next stop.
+  const bool is_idle = std::exchange(tended_at_, applied_.index) == applied_.index;
+  if (is_idle && index_.take_has_erased())
+    unwritten_.write_all();
+  else
+    unwritten_.keep_pace();
+  return std::nullopt;
+}
+
 std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
   return store_->file_bytes_of({stored_range(prefix(), keys)});
 }
@@ -122,8 +135,7 @@ void data_store::store_versions(std::span<const kv::removal> removals, std::span
 void data_store::put(const kv::transaction_changes& changes) {
   const auto put = [&](char kind, const auto& entry) {
     auto key = transaction_key(kind, entry.id);
-    // The entry shows that the cluster has its level, also if this node has not heard of it.
-    auto record = encode_record(key, entry, std::max(level_->get(), entry.level()));
+    auto record = sealed(key, entry);
     unwritten_.put(family::transaction, key, std::move(record));
   };
   for (const auto& prepared : changes.prepared) put(prepared_kind, prepared);
@@ -175,58 +187,6 @@ void data_store::erase_void_expiries() {
   });
 }
 
-// False: it can't be known yet.
-bool data_store::begin_list_at_rest() {
-  if (changes_.has_begun()) return true;
-  if (level_->get() < kv::format_level_of_coordination) return false;
-  // Where nothing was written there is nothing to look at either.
-  if (applied_.stamp != timestamp{}) begin_list();
-  return true;
-}
-
-// Where all that is there is the cluster's own, which nobody watches, nothing is missing from before the list: in a new cluster the map of
-// its members is written first. What was there and was collected is known by its time.
-void data_store::begin_list() {
-  const auto is_missing_some = [&] {
-    const waiting_reads waiting;
-    const auto all = prefix();
-    const auto own = all + std::string(routing::reserved_prefix);
-    const auto cursor = unwritten_.cursor(family::main, range_of_prefix(all), reading::once);
-    cursor->seek(all);
-    if (cursor->is_valid() && cursor->key().starts_with(own)) {
-      auto past = own;
-      ++past.back();
-      cursor->seek(past);
-    }
-    return cursor->is_valid() || cursor->damage().has_value();
-  };
-  changes_.begin(applied_.stamp != timestamp{} && is_missing_some() ? applied_.stamp : timestamp{});
-}
-
-bool data_store::has_all_expiries() { return begin_list_at_rest() && !changes_.has_older_upto(); }
-
-// What was written since the list began has its rows, also of an expiry that was put off since.
-std::optional<error> data_store::list_older_expiries() {
-  if (!begin_list_at_rest() || !changes_.has_older_upto()) return std::nullopt;
-  std::vector<kv::mutation> mortal;
-  auto upto = *changes_.has_older_upto();
-  std::size_t bytes = 0;
-  const auto damage = walk_keys("", upto, changes_.begins_after(), [&](std::string_view key, const kv::version* newest) {
-    if (bytes >= older_bytes_max_) return step{walk::stop, {}};
-    upto = key;
-    bytes += older_version_bytes + key.size();
-    if (newest == nullptr) return step{};
-    bytes += newest->value.size();
-    if (newest->expires_at_ms != 0) mortal.push_back({upto, *newest});
-    return step{};
-  });
-  if (damage) return damage;
-  for (const auto& written : mortal) changes_.add_older(written);
-  changes_.note_older_upto(bytes < older_bytes_max_ ? std::nullopt : std::optional(std::move(upto)));
-  unwritten_.keep_pace();
-  return std::nullopt;
-}
-
 timestamp data_store::changes_since() const {
   auto collected_below_ms = applied_.collected_below_ms;
   if (KAHUNA_PLANTED("watch.collected_off_by_one")) collected_below_ms -= std::min<std::uint64_t>(collected_below_ms, 1'000);
@@ -240,10 +200,7 @@ void data_store::checkpoint(const kv::window_changes& windows) {
   index_.checkpoint(applied_.stamp);
   for (const auto& window : windows.replaced) {
     auto key = window_key(window.client);
-    // A digest in the log proves that the cluster has its level, though this node may not have heard of that yet. Without its
-    // receipt, a recorded refusal would be repeated as a commit.
-    const bool has_digests = std::ranges::any_of(window.results, [](const kv::write_result& one) { return one.digest != 0; });
-    auto record = encode_record(key, window, std::max(level(), has_digests ? kv::format_level_of_receipts : format_level_first));
+    auto record = sealed(key, window);
     unwritten_.put(family::window, key, std::move(record));
   }
   for (const auto client : windows.forgotten) unwritten_.erase(family::window, window_key(client));

@@ -15,7 +15,7 @@
 //           partition:be32 number:be64 'K' key          → timestamp: what hangs on it (kv::session_hold)
 //   index   the newest version of each key (index/present_index.hpp)
 //
-// The last three are written from the first entry on that is applied while the cluster writes at their format level.
+// Data of earlier releases may lack the list of changes and the index, which migration/ then builds.
 //
 // Everything that is replicated stands in `replicated_families` under the partition's number, to which a snapshot that was
 // installed adds 2^31, or takes it away again: so a snapshot is written beside the state, and takes its place by one record, the
@@ -52,8 +52,6 @@
 namespace kahuna::persistence {
 
 inline constexpr std::array replicated_families{family::main, family::window, family::transaction, family::change, family::session, family::index};
-// So many were there before format level 4.
-inline constexpr std::size_t first_replicated_families = 3;
 
 // What a gap of a cursor counts as, where the bytes of a step are bounded.
 inline constexpr std::size_t gap_bytes = 4 << 10;
@@ -78,9 +76,6 @@ struct applied_state {
   bool is_in_second_place = false;  // which of the two places counts
   raft::log_start snapshot;
   kv::history_scopes scopes{};
-
-  // Scopes in the log prove that the cluster has their level, though this node may not have heard of that yet.
-  format_level level(format_level known) const { return scopes.empty() ? known : std::max(known, kv::format_level_of_scopes); }
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -153,7 +148,6 @@ class data_store final : public kv::partition_store {
   std::uint64_t collected_below_ms() const override { return applied_.collected_below_ms; }
   const kv::history_scopes& scopes() const override { return applied_.scopes; }
   std::uint64_t file_bytes_of(const key_range& keys) const override;
-  format_level level() const override { return level_->get(); }
   std::optional<error> walk_windows(const std::function<void(kv::client_window)>& visit) const override;
   result<std::optional<kv::client_window>> load_window(std::uint64_t client) const override;
   result<kv::stored_transactions> load_transactions() const override;
@@ -173,7 +167,7 @@ class data_store final : public kv::partition_store {
   }
 
   std::string meta_key() const;
-  std::string meta_record() const { return encode_record(meta_key(), applied_, applied_.level(level_->get())); }
+  std::string meta_record() const { return sealed(meta_key(), applied_); }
   std::string prefix() const { return prefix_of(applied_.is_in_second_place); }
   std::string prefix_of(bool is_in_second_place) const;
   void erase_place(bool is_second);
@@ -187,12 +181,12 @@ class data_store final : public kv::partition_store {
   std::string session_key(std::uint64_t number) const;
   void put(const kv::session_changes& changes);
   void erase_void_expiries();
-  bool begin_list_at_rest();
-  void begin_list();
   error damaged(std::string_view key, const std::string& what) const { return damaged_key(partition_, key, what); }
 
-  // --- data_index.cpp
-  void begin_index_if_due();
+  // --- migration/missing_rows.cpp
+  void begin_list_at_rest();
+  void begin_list();
+  void begin_index();
   std::optional<error> build_index();
 
   // --- data_versions.cpp
@@ -236,6 +230,3 @@ class data_store final : public kv::partition_store {
 }  // namespace kahuna::persistence
 
 BOOST_CLASS_VERSION(kahuna::persistence::applied_state, 1)
-
-template <>
-inline constexpr std::array<kahuna::messages::growth, 2> kahuna::messages::growths_of<kahuna::persistence::applied_state>{{{1, 0}, {8, 1}}};

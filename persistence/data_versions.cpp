@@ -47,12 +47,9 @@ std::optional<error> damage_of(const store_cursor& cursor, partition_id partitio
 // --- writing ------------------------------------------------------------------------------------------------------
 
 void data_store::put(std::span<const kv::mutation> mutations) {
-  // An index shows that the cluster has its level, also if this node has not heard of it. A version must not lack a field that
-  // its row has.
-  const auto written_at = std::max(level(), index_.level());
   for (const auto& mutation : mutations) {
     const auto key = version_key(prefix(), mutation.key, mutation.version.revision, mutation.version.is_tombstone);
-    auto record = encode_record(key, mutation.version, written_at);
+    auto record = sealed(key, mutation.version);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
   }
   index_.note_written(mutations);

@@ -20,9 +20,6 @@ namespace kahuna::persistence {
 // Each is a column family of its own. The log database has only `main`.
 enum class family : std::uint8_t { main = 0, window = 1, meta = 2, transaction = 3, change = 4, session = 5, index = 6 };
 inline constexpr std::size_t family_count = 7;
-// The others are made when something is first written there: RocksDB opens no directory with a family that it was not told of, so a program
-// that does not know them could not go on with it.
-inline constexpr std::size_t families_from_the_beginning = 4;
 
 // Keys of these lengths are mostly written near the one that was written last of those with the same first `prefix_bytes`, and their place in
 // the memtable is looked for from there. No range that is erased may begin with such a key: RocksDB 7.8 takes that place for one among erased ranges.

@@ -4,7 +4,7 @@
 //
 //   key     := partition:be32 'E' index:be64 → log_entry
 //            | partition:be32 'H'            → hard_state
-//            | partition:be32 'T'            → microseconds: initial_state::leader_timeout. Older programs ignore it
+//            | partition:be32 'T'            → microseconds: initial_state::leader_timeout
 //            | partition:be32 'S'            → log_start: entries up to there are gone
 //            | partition:be32 'R'            → bool: a replica was made here after the cluster was formed (true), or was dropped
 //            | partition:be32 'D'            → log_position: where the log ended of one that was dropped

@@ -21,7 +21,6 @@ namespace kahuna::actors {
 
 namespace {
 
-constexpr format_level level_of_access = 3;
 // How long a node without news from others keeps clients waiting, since the record may have changed while it was down. Then it
 // admits known users, and tells others to retry: they may have been added meanwhile.
 constexpr std::chrono::seconds compared_within{5};
@@ -44,45 +43,6 @@ std::set<node_id> reached_of(const cluster_state& state, const std::set<node_id>
 std::string name_of(const cluster_state& state, node_id node) {
   const auto* m = routing::find_member(state.members->map(), node);
   return m != nullptr ? m->name : std::to_string(node.value);
-}
-
-bool has_limits(const access::access_command& command) {
-  const auto* restored = std::get_if<access::restore_access>(&command);
-  if (restored == nullptr) return std::holds_alternative<access::set_limits>(command);
-  return std::ranges::any_of(restored->record.users, [](const access::user& one) { return !one.limits.is_none(); });
-}
-
-bool has_two_secrets(const access::access_command& command) {
-  const auto* restored = std::get_if<access::restore_access>(&command);
-  if (restored == nullptr) return std::holds_alternative<access::add_secret>(command);
-  return access::level_needed_by(restored->record) >= access::format_level_of_two_secrets;
-}
-
-// An older release ignores the record, and would allow everything to every client.
-std::optional<error> why_unchangeable(const cluster_state& state) {
-  if (state.members->map().level >= level_of_access) return std::nullopt;
-  std::string older;
-  for (const auto& m : state.members->map().members) {
-    const auto known = state.peers.levels().find(m.id);
-    if (m.id != state.settings.self && known != state.peers.levels().end() && known->second < level_of_access)
-      older += (older.empty() ? "" : ", ") + m.name;
-  }
-  if (older.empty())
-    return error{
-        errc::unavailable,
-        "users and rights can be changed once all nodes of the cluster are known to run this release; retry in a moment"};
-  return error{errc::unavailable,
-               "users and rights can't be changed while a node runs an older release: " + older + "; upgrade it, then retry"};
-}
-
-// Returns why a command would fail at the node that leads partition 0.
-std::optional<error> why_in_vain(const cluster_state& state, bool is_by_tls) {
-  const auto leader = state.leaders->of(partition_id{0}).leader;
-  const auto level = state.peers.levels().find(leader);
-  if (!state.peers.connected().contains(leader) || level == state.peers.levels().end() || level->second >= level_of_access)
-    return why_out_of_reach(state, is_by_tls);
-  return error{errc::unavailable, "partition 0 is led by " + name_of(state, leader) +
-                                      ", which runs an older release and knows no users and rights; upgrade it, then retry"};
 }
 
 }  // namespace
@@ -170,15 +130,12 @@ void cluster_access::adopt(access::access_record record) {
 void cluster_access::advance_uses() {
   auto& members = *self_->state.members;
   const auto used = self_->state.settings.access->take_used();
-  const auto level = members.map().level;
-  if (!members.is_wired() || level < access::format_level_of_secret_uses ||
-      std::ranges::none_of(newest().users, access::has_secret))
-    return;
+  if (!members.is_wired() || std::ranges::none_of(newest().users, access::has_secret)) return;
   const auto ready = uses_.advance(newest(), used, unix_now_ms(), now_of(*self_));
   if (ready.is_report_due) members.send_to_all(messages::access_news{spread_.own(), std::nullopt, uses_.known()});
   if (ready.is_read_wanted) members.ask_system(stored_uses_.read());
   if (ready.replaced_revision)
-    members.ask_system(stored_uses_.write(messages::encode(uses_.known(), level), *ready.replaced_revision));
+    members.ask_system(stored_uses_.write(messages::encode(uses_.known(), members.map().level), *ready.replaced_revision));
 }
 
 std::optional<access::use_report> cluster_access::report_uses(const access::access_record& shown) {
@@ -314,15 +271,7 @@ void cluster_access::on_command(access_asked& asked) {
   changes_.emplace(token, change{std::move(asked), {}});
   const bool is_leading = state.leaders->of(partition_id{0}).leader == state.settings.self;
   std::optional<error> why;
-  if (!is_leading)
-    why = why_in_vain(state, !command.asker.empty());
-  else if (is_change)
-    why = why_unchangeable(state);
-  if (!why && has_limits(command.what) && state.members->map().level < access::format_level_of_rate_limits)
-    why = error{errc::unavailable, "limits can't be set while a node runs an older release; upgrade all nodes, then retry"};
-  if (!why && has_two_secrets(command.what) && state.members->map().level < access::format_level_of_two_secrets)
-    why = error{errc::unavailable,
-                "a user can't have two secrets while a node runs an older release; upgrade all nodes, then retry"};
+  if (!is_leading) why = why_out_of_reach(state, !command.asker.empty());
   // The standby might not get the change.
   if (const auto& move = state.members->map().move; !why && is_change && move.has_begun())
     why = error{errc::unavailable, move.text() + "; change users and rights there"};
@@ -331,14 +280,10 @@ void cluster_access::on_command(access_asked& asked) {
 }
 
 void cluster_access::on_peer(const peer_seen& seen) {
-  if (!seen.is_connected) {
-    spread_.lose(seen.peer);
-  } else if (seen.level < level_of_access) {
-    // With such a member the record was never changed.
-    note_compared();
-  } else {
+  if (seen.is_connected)
     self_->state.members->send_to(seen.peer, messages::access_news{spread_.own(), std::nullopt});
-  }
+  else
+    spread_.lose(seen.peer);
   settle();
 }
 
@@ -358,11 +303,7 @@ void cluster_access::watch() {
   tell_version();
   advance_uses();
   if (!state.settings.is_secured) return;
-  const auto reached = reached_of(state, others_of(state));
-  const auto& levels = state.peers.levels();
-  const auto is_older = [&](node_id node) { return levels.contains(node) && levels.at(node) < level_of_access; };
-  const bool has_older_ones_alone = !reached.empty() && std::all_of(reached.begin(), reached.end(), is_older);
-  const bool is_silent = !others_of(state).empty() && !has_older_ones_alone && spread_.is_silent(wired_at_, now_of(*self_));
+  const bool is_silent = !others_of(state).empty() && spread_.is_silent(wired_at_, now_of(*self_));
   if (std::exchange(is_silence_told_, is_silent) == is_silent) return;
   post_to_self<cluster_message>(
       self_, trouble_told{"users and rights",

@@ -59,22 +59,17 @@ std::vector<routing::partition_room> cluster_disk::judge_rooms() {
   const auto lost = absences_.look(away, now);
   const auto in_force = routing::limits_in_force(map.history, options);
 
-  // A node of an older release halves the history of the partitions that it leads by itself, and reports nothing.
-  const auto is_led_by_older = [&](partition_id partition) {
-    const auto level = state.peers.levels().find(state.leaders->of(partition).leader);
-    return level != state.peers.levels().end() && level->second < routing::horizon_report::level_min;
-  };
   std::vector<routing::partition_room> judged(map.placements.size());
   std::map<std::string, routing::history_horizons::pressure> pressed;
   for (std::uint32_t partition = 0; partition < judged.size() && !shortages.empty(); ++partition) {
     auto& room = judged[partition] = routing::room_of(map.placements[partition], rooms, away, lost);
     routing::press_history(room, map.placements[partition], shortages, in_force, lost);
     for (const auto& [prefix, kept_ms] : room.pressed) {
-      pressed[prefix].partitions += is_led_by_older(partition_id{partition}) ? 0 : 1;
+      ++pressed[prefix].partitions;
       pressed[prefix].is_urgent |= room.is_urgent;
     }
   }
-  horizons_.step(pressed, reports, map.level, now);
+  horizons_.step(pressed, reports, now);
   for (auto& room : judged)
     for (auto& [prefix, kept_ms] : room.pressed) kept_ms = horizons_.kept_ms(prefix);
   return judged;

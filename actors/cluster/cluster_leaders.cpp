@@ -10,7 +10,7 @@ namespace kahuna::actors {
 namespace {
 
 replica::node_report layout_report_of(const messages::node_condition& told) {
-  return {told.disk, told.disk_room >= routing::disk_room::full, told.is_ready, told.may_share_logs, told.level};
+  return {told.disk, told.disk_room >= routing::disk_room::full, told.is_ready, told.may_share_logs};
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "core/routing/shared_logs.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/connection/certificate_rules.hpp"
+#include "persistence/migration/lift.hpp"
 
 namespace kahuna::actors {
 
@@ -33,7 +34,7 @@ cluster_members::cluster_members(cluster_pointer self)
     : self_(self),
       map_(self->state.settings.map),
       core_(self->state.settings.self, map_, self->state.settings.membership),
-      record_(replica::access_to_map([](std::string_view stored) { return messages::decode<routing::partition_map>(stored); })) {}
+      record_(replica::access_to_map(persistence::decode_stored_map)) {}
 
 void cluster_members::send_map(node_id to) {
   send_to(to, messages::map_news{map_.version, map_, settled_version_});
@@ -139,7 +140,7 @@ void cluster_members::on_wiring(const cluster_wiring& wiring) {
 void cluster_members::on_map(node_id from, const messages::map_news& news) {
   if (news.settled_version != 0) step(routing::replicas_settled{from, news.settled_version});
   if (news.version < map_.version) return send_map(from);
-  if (!news.map || news.map->version <= map_.version) return;
+  if (!news.map || news.map->version <= map_.version || routing::is_outdated(*news.map)) return;
   if (!routing::is_well_formed(*news.map) || news.map->cluster_id != map_.cluster_id || news.map->partitions != map_.partitions) return;
   if (is_told_by_removed(self_->state, from, *news.map)) return;
   adopt(*news.map);

@@ -307,7 +307,7 @@ class cluster_readiness {
 
   const cluster_pointer self_;
   routing::readiness core_;
-  routing::level_wait waits_for_level_;
+  routing::formation_wait formation_;
   routing::strand_watch strand_;
   routing::missing_leaders missing_;  // as of the last watch_leaders()
   std::set<node_id> told_ready_;      // to the gateway

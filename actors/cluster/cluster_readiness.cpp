@@ -4,7 +4,6 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
-#include "actors/first_map.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 #include "actors/post.hpp"
 #include "core/routing/addressing.hpp"
@@ -84,12 +83,11 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   if (verdict.is_ready && !said.empty() && map.members.size() == 1 &&
       !routing::is_same_endpoint(map.members.front().address, said))
     verdict = {false, "the cluster has not yet stored this node's new address, " + said};
-  // The stores get the map's level only once the map is on disk.
-  const auto level = std::min(map.level, served_level(map, *state.settings.level));
+  const bool is_formed = state.settings.level->is_formed();
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
-  if (verdict.is_ready && waits_for_level_.holds(state.settings.is_forming, level, has_heard_all_, now_of(*self_)))
-    verdict = {false, level == format_level_first ? "the new cluster does not have its format level yet"
-                                                  : "this node has not heard from all founders of the new cluster yet"};
+  if (verdict.is_ready && formation_.holds(state.settings.is_forming, is_formed, has_heard_all_, now_of(*self_)))
+    verdict = {false, is_formed ? "this node has not heard from all founders of the new cluster yet"
+                                : "the new cluster has not stored its first partition map yet"};
   // While partitions have no leader, the nodes that it waits for are named already.
   if (!takes_part(state)) {
     const std::string why = "this node has no data yet, and votes once the other members know it";

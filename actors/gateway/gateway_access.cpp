@@ -262,9 +262,7 @@ std::optional<error> why_denied(gateway_pointer self, const gateway_connection& 
 bool refuse_order(gateway_pointer self, gateway_connection& connection, std::uint64_t token, access::right wanted) {
   auto why = why_denied(self, connection, wanted);
   if (!why) return false;
-  // A client that states an older level can't be told why.
-  if (connection.stream.level() >= messages::level_of(frame_kind::access_reply))
-    self->state.connections->send(connection, frame_kind::access_reply, messages::access_reply{token, std::move(why), {}, {}});
+  self->state.connections->send(connection, frame_kind::access_reply, messages::access_reply{token, std::move(why), {}, {}});
   return true;
 }
 
@@ -297,17 +295,8 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
                                         const messages::membership_request& asked) {
   auto words = words_of(asked.what);
   auto refusal = why_refused(self, connection, asked.what);
-  // If the command were relayed to a leader of an older release, it would arrive without its rules, and succeed.
-  const auto& settings = self->state.settings;
-  const bool may_lose_rules = routing::changes_rules(asked.what) &&
-                              settings.map.noted_level < routing::history_rule::level_min &&
-                              self->state.routes.leaders().front().leader != settings.self;
-  if (refusal)
-    note_order(self, connection, audit_kind::denial, words.what, refusal->message);
-  else if (may_lose_rules)
-    refusal = error{errc::unavailable, "history rules for prefixes are not available yet; upgrade all nodes first, or retry"};
-  else
-    return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
+  if (!refusal) return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
+  note_order(self, connection, audit_kind::denial, words.what, refusal->message);
   self->state.connections->send(connection, frame_kind::membership_reply,
                                 messages::membership_reply{asked.token, std::move(refusal), no_node, {}});
   return std::nullopt;

@@ -103,23 +103,22 @@ void accept_client(gateway_pointer self, gateway_connection& connection, std::ui
   state.connections->send(connection, frame_kind::leaders, messages::leaders{state.routes.leaders()});
 }
 
-std::variant<std::uint16_t, messages::refusal> judge(const gateway_connection& connection, const gateway_settings& settings) {
-  return messages::check_hello(
-      connection.hello, {settings.map, settings.self, settings.election_timeout_ms, !settings.acquaintances->takes_part()});
+result<std::uint16_t, messages::refusal> judge(const gateway_connection& connection, const gateway_settings& settings) {
+  return messages::check_hello(connection.hello, {settings.map, settings.self});
 }
 
 // The node's report on the members, at least on itself, is on disk. A newer map may have removed it meanwhile.
 void accept_node(gateway_pointer self, gateway_connection& connection) {
   auto& state = self->state;
   const auto verdict = judge(connection, state.settings);
-  if (const auto* refusal = std::get_if<messages::refusal>(&verdict)) return refuse_hello(self, connection, {*refusal});
+  if (!verdict) return refuse_hello(self, connection, {verdict.error()});
   if (const auto refusal = admission_refusal(self, connection)) return refuse_hello(self, connection, *refusal);
   state.connections->let_in(connection);
   close_earlier(self, connection);
   if (connection.is_welcomed)
     state.connections->send(connection, frame_kind::introduction, messages::introduction{state.settings.acquaintances->all()});
   else
-    say_welcome(self, connection, std::get<std::uint16_t>(verdict));
+    say_welcome(self, connection, *verdict);
   post(self, state.cluster, zone_heard{connection.node, connection.hello.zone});
   if (connection.hello.election_timeout_ms != state.settings.election_timeout_ms)
     state.settings.events->write(severity::warn, "election timeouts differ",
@@ -167,7 +166,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::h
     return std::nullopt;
   }
   const auto verdict = judge(connection, settings);
-  if (const auto* refusal = std::get_if<messages::refusal>(&verdict)) {
+  if (const auto* refusal = verdict ? nullptr : &verdict.error()) {
     refuse_hello(self, connection, {*refusal});
     return std::nullopt;
   }
@@ -175,7 +174,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::h
     refuse_hello(self, connection, *refusal);
     return std::nullopt;
   }
-  const auto version = std::get<std::uint16_t>(verdict);
+  const auto version = *verdict;
   if (connection.hello.role == messages::connection_role::client) {
     accept_client(self, connection, version);
     return std::nullopt;
@@ -185,11 +184,9 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::h
   const std::vector<routing::acquaintance> itself{{node, connection.hello.incarnation}};
   if (const auto wrong = settings.acquaintances->find_contradiction(node, itself)) {
     refuse_hello(self, connection, {messages::refusal_of_lost_data(wrong->name)});
-  } else if (connection.hello.is_probe || version >= messages::level_of(frame_kind::introduction)) {
+  } else {
     // Remembers nothing of a node before it has introduced itself: it may be of a former cluster.
     say_welcome(self, connection, version);
-  } else if (const auto refused = meet(self, connection, itself)) {
-    refuse_hello(self, connection, {*refused});
   }
   return std::nullopt;
 }
@@ -204,7 +201,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
     return "a malformed introduction";
   const auto refused = meet(self, connection, told);
   if (!refused) {
-    self->state.settings.acquaintances->on_known_by(connection.hello.node, true);
+    self->state.settings.acquaintances->on_known_by(connection.hello.node);
     return std::nullopt;
   }
   if (self->state.settings.acquaintances->on_claim(connection.hello.node, told)) self->state.settings.claimed();
@@ -397,9 +394,6 @@ std::string not_allowed(frame_sender peer, frame_kind kind) {
 complaint on_frame(gateway_pointer self, gateway_connection& connection, frame_kind kind, std::string_view body) {
   if (connection.is_leaving || is_login_refused(self->state, connection)) return std::nullopt;
   if (!messages::may_send(connection.peer, kind)) return not_allowed(connection.peer, kind);
-  // The answer would be newer than the peer's level. Logins precede the agreement on a level.
-  if (!connection.is_handshaking() && connection.stream.level() < messages::level_of(kind))
-    return not_allowed(connection.peer, kind);
   switch (kind) {
     case frame_kind::login:
     case frame_kind::proof:

@@ -232,10 +232,9 @@ void on_relayed(gateway_pointer self, gateway_connection& connection, messages::
     return follow_order(self, connection.number, std::move(order), {});
   }
   const auto to = reply.is_of_change() ? state.routes.leaders().front().leader : order.to;
-  const bool is_known = state.settings.map.noted_level >= messages::level_of(frame_kind::relayed_order);
   // While a cluster is being secured, the link may have less protection than the client's connection, or more.
   const bool is_safe = !reply.is_of_change() || !state.settings.is_plain_allowed;
-  if (const auto* link = is_known && is_safe ? state.routes.link_to(to) : nullptr)
+  if (const auto* link = is_safe ? state.routes.link_to(to) : nullptr)
     on_from_client(self, connection, {to, std::move(order.what)}, link);
   else if (reply.is_of_change() || to == state.settings.self)
     on_order(self, connection, std::move(order.what));

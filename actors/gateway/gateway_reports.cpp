@@ -20,8 +20,7 @@ messages::cluster_reply unasked_reply(node_id self, const messages::node_report&
 }
 
 bool takes_reports(const gateway_connection& connection) {
-  return connection.is_node() && !connection.hello.is_probe && connection.unread_bytes <= small_bytes_max &&
-         connection.stream.level() >= messages::format_level_of_reports;
+  return connection.is_node() && !connection.hello.is_probe && connection.unread_bytes <= small_bytes_max;
 }
 
 }  // namespace

@@ -5,12 +5,10 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/first_map.hpp"
 #include "actors/gateway/counted_operations.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/api/request_route.hpp"
 #include "core/base/refusals.hpp"
-#include "messages/codec/known_answers.hpp"
 #include "messages/security/client_number.hpp"
 
 namespace kahuna::actors {
@@ -35,9 +33,6 @@ void hide_sessions(kv::operation_response& response) {
 
 void answer_on(gateway_pointer self, gateway_connection& connection, std::uint64_t sequence, std::uint32_t attempt,
                kv::operation_response&& response) {
-  if (const auto level = connection.stream.level(); !messages::is_known_at(level, response))
-    response = error{errc::internal, "the answer needs a newer format level than " + std::to_string(level) +
-                                         ", the one that this client speaks"};
   hide_sessions(response);
   self->state.outbox->to_client(connection, sequence, attempt, std::move(response));
 }
@@ -226,17 +221,14 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   // Compared with real time: the read advances the partition's clock to its moment, which must not admit a later one.
   if (const auto moment = kv::moment_read(request.op); moment != timestamp{} && state.settings.clock->is_in_future(moment))
     return answer(self, token, moment_in_future());
-  // Every member understands the cluster's level, so no part of the request gets lost.
-  const auto level = served_level(state.settings.map, *state.settings.level);
-  if (level < format_level_max && kv::level_of(request.op) > level) {
-    // A new cluster gets its level from the first leader of partition 0.
-    if (state.routes.leaders().front().leader == no_node)
-      return answer(self, token,
-                    error{errc::unavailable, "partition 0 has no leader now; check that a majority of the nodes is running"});
-    if (lacks_first_map(state.settings.map, *state.settings.level))
-      return answer(self, token, error{errc::unavailable, "the cluster is still being formed; retry"});
-    return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
+  if (!state.settings.level->is_formed()) {
+    const bool is_led = state.routes.leaders().front().leader != no_node;
+    return answer(self, token,
+                  error{errc::unavailable, is_led ? "the cluster is still being formed; retry"
+                                                  : "partition 0 has no leader now; check that a majority of the nodes is running"});
   }
+  // Every member understands the cluster's level, so no part of the request gets lost.
+  if (kv::level_of(request.op) > state.settings.level->get()) return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
   const auto way_found = state.routes.find(request.op, way, state.settings.self, state.settings.map);
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;

@@ -199,9 +199,6 @@ replica::driver_settings driver_settings_of(self_pointer self, const partition_s
   };
   driver.piece_bytes_max = [bytes = settings.snapshot_piece_bytes](std::uint64_t) { return bytes; };
   driver.timeout_with_transactions = std::chrono::seconds(3);
-  const auto copy_level_min =
-      driver.log == replica::shared_log ? replica::shared_copy_level_min : routing::leader_setting::level_min;
-  driver.may_copy_keys = [level = settings.level, copy_level_min] { return level->get() >= copy_level_min; };
   driver.clock = [self] { return now_of(*self); };
   if (settings.time != nullptr) driver.budget = settings.time;
   driver.applied_bytes_max = applied_bytes_max;

@@ -40,7 +40,7 @@ kv::set_request set_of(const bench_options& options, std::uint64_t number, prng&
   set.key = key_of(options, number);
   set.value = random_value(dice, options.value_bytes);
   set.space = options.durability;
-  set.expires_ms = options.expires_ms;
+  set.expires = std::chrono::milliseconds(options.expires_ms);
   return set;
 }
 

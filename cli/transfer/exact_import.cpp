@@ -19,9 +19,6 @@ namespace kahuna::cli {
 
 namespace {
 
-// From this level on, lists mark the keys of sessions.
-constexpr format_level level_of_marked_sessions = 5;
-
 transfer_report nothing_done(const std::string& why) { return {why + "\nnothing was changed", false}; }
 
 // Deletes the keys that have not changed since they were compared, and adds the result to the report of the import.
@@ -62,22 +59,11 @@ std::string plan_in_words(const exact_plan& plan) {
   return text;
 }
 
-// Keys of sessions must not be deleted, so all nodes must be able to mark them.
-std::optional<std::string> why_sessions_unknown(client::client& connection) {
-  const auto found = client::wait_for<result<client::cluster_overview>>(
-      [&](auto done) { connection.submit_inspection(std::nullopt, std::move(done)); });
-  if (!found) return std::nullopt;
-  if (found->level >= level_of_marked_sessions) return std::nullopt;
-  return "some nodes run a release that does not mark the keys of sessions; upgrade them first (kahuna-cli status "
-         "names them)";
-}
-
 }  // namespace
 
 transfer_report import_exactly(client::client& connection, const import_command& order, const key_file& file) {
   if (!file.is_regular())
     return nothing_done("exact reads its input several times, which a pipe does not allow; name a file instead");
-  if (const auto wrong = why_sessions_unknown(connection)) return nothing_done(*wrong);
   // Only one may exist at a time, and the import creates its own.
   std::optional<stop_signals> signals;
   signals.emplace();

@@ -365,12 +365,8 @@ class backup_follower {
   transfer_report finish_writing(transfer_report done, const backup::file_head& head) {
     if (!done.is_complete) return done;
     if (const std::pair settings(head.history, head.leaders); settings != settings_) {
-      const auto has_all = follow_settings(connection_, head);
-      if (!has_all) return {"settings: " + has_all.error().message, false};
-      if (*has_all)
-        settings_ = settings;
-      else
-        done.summary += std::string("; ") + without_history_rules;
+      if (const auto failure = follow_settings(connection_, head)) return {"settings: " + failure->message, false};
+      settings_ = settings;
     }
     if (!head.omitted.empty()) done.summary += "; the standby lacks " + backup::name_keys(head.omitted) + " (no backups)";
     if (auto failure = take_step({kv::standby_step::finish})) return ended_by(*failure);

@@ -143,7 +143,7 @@ class importer {
         const std::lock_guard guard(shared_->mutex);
         return shared_->ledger.note_expired(next);
       }
-      request.expires_ms = static_cast<std::int64_t>(next.expires_at_ms - now);
+      request.expires = std::chrono::milliseconds(next.expires_at_ms - now);
     }
     connection_.submit(std::move(request),
                        [shared = shared_, next = std::move(next)](const kv::operation_response& answer) mutable {

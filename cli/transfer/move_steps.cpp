@@ -64,8 +64,6 @@ class cluster_mover {
     means_.require_folder();
     if (required(change_mode(first_, {})).mode == kv::partition_mode::restoring)
       throw move_failure{"this cluster is a standby or is being restored; connect to the cluster that serves the programs"};
-    if (means_.inspect(move_side::first).level < routing::planned_move::level_min)
-      throw move_failure{"a node of this cluster runs an older release; upgrade all nodes first"};
     standby_state();
     // These need the rights of an administrator, and change nothing.
     required(means_.change_move({}));

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/routing/history_rules.hpp"
-#include "messages/codec/class_versions.hpp"
 #include "messages/frame_table.hpp"
 
 namespace kahuna::client {
@@ -18,14 +17,6 @@ constexpr std::chrono::milliseconds not_leader_pause{20};
 
 std::uint64_t token_of(const change_requests::request& asked) {
   return std::visit([](const auto& request) { return request.token; }, asked);
-}
-
-bool is_known_at(const change_requests::request& asked, format_level level) {
-  if (const auto* members = std::get_if<messages::membership_request>(&asked))
-    return members->what.index() < messages::detail::number_at<routing::membership_command>(level) &&
-           (level >= routing::history_rule::level_min || !routing::changes_rules(members->what));
-  const auto& access = std::get<messages::access_request>(asked);
-  return access.what.index() < messages::detail::number_at<access::access_command>(level);
 }
 
 bool changes_anything(const change_requests::request& asked) {
@@ -107,10 +98,7 @@ void change_requests::refuse_all(const error& why) {
   for (const auto& one : std::exchange(changes_, {})) refuse(one, why);
 }
 
-std::vector<change_requests::request> change_requests::take_due(node_slot slot, format_level level, instant now) {
-  for (const auto& one : extract([&](const change& c) { return !is_known_at(c.asked, level); }))
-    refuse(one, {errc::unavailable,
-                 "the node that leads partition 0 runs an older release that does not know this command; upgrade it first"});
+std::vector<change_requests::request> change_requests::take_due(node_slot slot, instant now) {
   std::vector<request> due;
   for (auto& one : changes_) {
     // A repetition that the deadline cuts off would turn a certain failure into an unknown outcome.

@@ -15,7 +15,6 @@
 
 #include "client/internal/client_core.hpp"
 #include "core/base/errc.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/time.hpp"
 #include "messages/access_messages.hpp"
 #include "messages/client_protocol.hpp"
@@ -40,8 +39,7 @@ class change_requests {
   // Ends all requests with this error: every node refuses the user.
   void refuse_all(const error& why);
 
-  // Requests that the node's format level does not support end with an error.
-  std::vector<request> take_due(node_slot slot, format_level level, instant now);
+  std::vector<request> take_due(node_slot slot, instant now);
 
  private:
   struct change {

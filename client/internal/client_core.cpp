@@ -115,7 +115,7 @@ void client_core::submit(std::uint64_t token, kv::operation op, duration timeout
 
 // To the leader where it is known and reached; otherwise to any node, which forwards it.
 std::optional<node_slot> client_core::choose_slot(const pending_request& request) const {
-  const auto level = request.level();
+  const auto level = kv::level_of(request.op);
   const auto is_possible = [&](const slot_state& slot) { return slot.is_open && slot.level >= level; };
   const auto can_take = [&](const slot_state& slot) { return is_possible(slot) && slot.silent_since == instant{}; };
   if (request.partition) {
@@ -133,7 +133,7 @@ std::optional<node_slot> client_core::choose_slot(const pending_request& request
 }
 
 std::optional<node_slot> client_core::choose_follower(const pending_request& request) {
-  if (request.attempts != 0 || map_->level < kv::format_level_of_follower_reads) return std::nullopt;
+  if (request.attempts != 0) return std::nullopt;
   const bool is_read = kv::is_follower_read(request.op);
   replicas_.note_request(*request.partition, is_read);
   const auto leader = leaders_[request.partition->value].leader;
@@ -147,7 +147,7 @@ std::optional<node_slot> client_core::choose_follower(const pending_request& req
 
 // A node that is reached and does not know all of the request: then the whole cluster does not take it yet.
 const client_core::slot_state* client_core::find_too_old(const pending_request& request) const {
-  const auto level = request.level();
+  const auto level = kv::level_of(request.op);
   const auto found = std::find_if(slots_.begin(), slots_.end(), [&](const slot_state& slot) { return slot.is_open && slot.level < level; });
   return found == slots_.end() ? nullptr : &*found;
 }
@@ -316,7 +316,7 @@ void client_core::node_opened(node_slot number, const messages::welcome& said, i
   // Not before: new members get slots of their own, and all slots may move for that.
   auto& slot = slots_.at(number);
   slot.node = said.node;
-  slot.level = std::max(format_level_first, said.version);
+  slot.level = said.version;
   slot.is_open = !slot.is_left;
   slot.refusal.reset();
   slot.refused_since = {};
@@ -361,13 +361,11 @@ void client_core::take_map(const routing::partition_map& map, instant now) {
   if (map.move.is_decided != former_map.move.is_decided) update_scouts(now);
 }
 
-bool client_core::relays_changes(node_slot slot) const {
-  return slots_[slot].level >= messages::level_of(messages::frame_kind::relayed_order) && slots_[slot].node != leaders_.front().leader;
-}
+bool client_core::relays_changes(node_slot slot) const { return slots_[slot].node != leaders_.front().leader; }
 
 std::vector<node_id> client_core::members_to_relay_to() const {
   std::vector<node_id> nodes;
-  if (!map_ || map_->level < messages::level_of(messages::frame_kind::relayed_order)) return nodes;
+  if (!map_) return nodes;
   for (const auto& member : map_->members)
     if (std::ranges::none_of(slots_, [&](const slot_state& slot) { return slot.is_open && slot.node == member.id; })) nodes.push_back(member.id);
   return nodes;

@@ -125,7 +125,7 @@ class client_core {
   struct slot_state {
     std::string address;
     node_id node;  // no_node until it said who it is
-    format_level level = format_level_first;  // of the connection
+    format_level level = format_level_min;  // of the connection
     bool is_open = false;
     std::optional<error> refusal;  // for good, by its last word
     // Only while it is not open, and has not refused: since when nobody knows whether it lets this user in, and whether it was dialed in vain since.
@@ -163,8 +163,6 @@ class client_core {
     bool is_at_follower = false;  // by choice, which only the first attempt of a read can be
     std::optional<request_origin> origin{};
 
-    // That a node must speak.
-    format_level level() const { return std::max<format_level>(kv::level_of(op), origin ? 5 : format_level_first); }
     std::optional<error> last_error;
     bool is_explained = false;  // a node has refused it, which tells more than a connection that breaks later
   };

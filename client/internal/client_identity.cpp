@@ -19,8 +19,7 @@ namespace kahuna::client {
 bool client_core::is_stranger(const messages::welcome& said) const {
   if (map_->cluster_id != said.map.cluster_id) return true;
   auto told = said.known;
-  // Nodes below format level 5 report 0.
-  if (said.incarnation != 0) told.push_back({said.node, said.incarnation});
+  told.push_back({said.node, said.incarnation});
   const auto is_shared = [&](const routing::acquaintance& one) { return incarnations_.contains({one.node, one.incarnation}); };
   const auto is_known = [&](const routing::acquaintance& one) {
     const auto found = incarnations_.lower_bound({one.node, 1});

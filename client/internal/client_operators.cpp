@@ -110,13 +110,8 @@ struct client::file_merge : followed_order<client::file_merge> {
   void take(result<cluster_overview> overview) {
     if (!overview) return finish(std::move(overview));
     if (counts.empty()) {
-      for (const auto& m : overview->members) {
-        if (!m.is_alive) continue;
-        if (m.level < messages::level_of(messages::frame_kind::merge_files))
-          return finish(
-              error{errc::unavailable, m.name + " runs a release that cannot merge its files on request; upgrade it first"});
-        counts[m.name] = m.merged.count;
-      }
+      for (const auto& m : overview->members)
+        if (m.is_alive) counts[m.name] = m.merged.count;
     }
     bool is_idle = false, is_all_done = true;
     for (const auto& m : overview->members) {

@@ -46,7 +46,6 @@ result<std::uint64_t> read_formation_ms(client::client& connection, const std::s
 routing::set_history rules_to_restore(const client::cluster_overview& cluster, const backup::file_head& saved,
                                       bool keeps_chosen) {
   routing::set_history change;
-  if (cluster.level < routing::history_rule::level_min) return change;
   const auto gives_way = [&](const routing::history_rule& rule) { return !keeps_chosen || routing::is_default(rule); };
   for (const auto& rule : cluster.history.rules)
     if (gives_way(rule) && routing::find_rule(saved.history.rules, rule.prefix) == nullptr)
@@ -56,10 +55,6 @@ routing::set_history rules_to_restore(const client::cluster_overview& cluster, c
         own == nullptr || (*own != rule && gives_way(*own)))
       change.history.rules.push_back(rule);
   return change;
-}
-
-bool takes_rules(const client::cluster_overview& cluster, const backup::file_head& saved) {
-  return saved.history.rules.empty() || cluster.level >= routing::history_rule::level_min;
 }
 
 }  // namespace
@@ -136,13 +131,12 @@ result<std::string> restore_settings(client::client& connection, const backup::f
     if (const auto changed = connection.change_members(routing::set_leaders{saved.leaders}); !changed) return changed.error();
     names.emplace_back("leaders");
   }
-  if (!takes_rules(*overview, saved)) names.emplace_back(without_history_rules);
   return joined(names);
 }
 
-result<bool> follow_settings(client::client& connection, const backup::file_head& saved) {
+std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved) {
   // The user who made the backup could not see the settings.
-  if (saved.cluster.empty()) return true;
+  if (saved.cluster.empty()) return std::nullopt;
   const auto overview = inspect_patiently(connection);
   if (!overview) return overview.error();
   auto change = rules_to_restore(*overview, saved, false);
@@ -153,7 +147,7 @@ result<bool> follow_settings(client::client& connection, const backup::file_head
     if (const auto changed = connection.change_members(change); !changed) return changed.error();
   if (saved.leaders != overview->leaders.choice)
     if (const auto changed = connection.change_members(routing::set_leaders{saved.leaders}); !changed) return changed.error();
-  return takes_rules(*overview, saved);
+  return std::nullopt;
 }
 
 }  // namespace kahuna::shell

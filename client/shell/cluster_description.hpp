@@ -21,17 +21,15 @@ result<cluster_description> describe_cluster(client::client& connection, const s
 // chosen, so that the record has every revocation up to that moment.
 result<access::access_record> read_users(client::client& connection, backup::file_head& head, bool has_logins);
 
-// Returns the request that lets monitoring report when the last backup is too old. Older nodes refuse it.
+// Returns the request that lets monitoring report when the last backup is too old.
 inline kv::mode_request note_of_backup(const backup::file_head& head) {
   return {.partition = partition_id{0}, .saved_until = head.as_of};
 }
 
 // Gives the cluster the settings of a backup, except those that its operator has already made. Returns their names.
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved);
-// Gives a standby the settings of a backup, also those that it already has a value for. Returns false if the
-// standby is too old for the backup's rules of history, and has got only the other settings.
-result<bool> follow_settings(client::client& connection, const backup::file_head& saved);
-inline constexpr const char* without_history_rules = "not the rules of history, because this cluster runs an older release";
+// Gives a standby the settings of a backup, also those that it already has a value for.
+std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved);
 
 // Repeats the inspection, which gives up after less than two seconds; busy nodes may need longer.
 result<client::cluster_overview> inspect_patiently(client::client& connection);

@@ -18,33 +18,6 @@ namespace {
 
 constexpr timestamp beginning{1};
 
-// Returns the last revision of an absent key, if it has at least `wanted` revisions; nullopt: it has fewer, or the first ones
-// are no longer kept. Nodes below format level 9 do not report that revision. Searches by bisection, so a key that was set a
-// million times costs 40 reads.
-result<std::optional<std::int64_t>> last_revision(client::client& connection, const std::string& key, std::int64_t wanted) {
-  const auto is_kept = [&](std::int64_t revision) -> result<bool> {
-    const auto found = connection.get({.key = key, .at_revision = revision});
-    return found ? result<bool>(found->is_found) : result<bool>(found.error());
-  };
-  auto kept = wanted;
-  auto next = wanted;
-  for (;;) {
-    const auto found = is_kept(next);
-    if (!found) return found.error();
-    if (!*found) break;
-    kept = next;
-    next *= 2;
-  }
-  if (next == wanted) return std::optional<std::int64_t>();
-  while (next - kept > 1) {
-    const auto middle = kept + (next - kept) / 2;
-    const auto found = is_kept(middle);
-    if (!found) return found.error();
-    (*found ? kept : next) = middle;
-  }
-  return std::optional(kept);
-}
-
 // The part of a key's history that has the wanted changes. Reading from the first change on would take long for a key that was
 // set a million times.
 struct part {
@@ -71,13 +44,8 @@ result<part> find_part(client::client& connection, const kv::history_command& wa
     found.is_empty = now->revision != kv::no_revision && wanted.before && now->revision >= *wanted.before;
     if (found.is_empty) return found;
     last = now->revision;
-    if (now->revision == kv::no_revision) {
-      auto before_deletion = last_revision(connection, wanted.key, limit);
-      if (!before_deletion) return before_deletion.error();
-      last = *before_deletion;
-    }
   }
-  if (!last || *last < limit) return found;
+  if (*last < limit) return found;
   const auto then = connection.get({.key = wanted.key, .at_revision = *last - limit});
   if (!then) return then.error();
   if (then->is_found) found.after = then->modified;

@@ -6,9 +6,9 @@ groups:
       # --- Keys can't be read or written, or are about to be lost.
 
       # One node that knows a leader is enough: a node that is cut off knows none. Nodes tell of partitions that they do not hold too, so the
-      # alert also fires where all nodes of a partition are down. Nodes of version 0.1.0 have only kahuna_raft_has_leader.
+      # alert also fires where all nodes of a partition are down.
       - alert: KahunaPartitionWithoutLeader
-        expr: max by (job, partition) (kahuna_partition_has_leader or kahuna_raft_has_leader) == 0
+        expr: max by (job, partition) (kahuna_partition_has_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -92,7 +92,7 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.instance }} is connected, but does not catch up"
           description: "Stop no other node. kahuna-cli status shows how far it is behind; check its disk and its network, or write less"
 
-      # An upgrade restarts a node once or twice. Nodes of version 0.1.0 do not have this metric.
+      # An upgrade restarts a node once or twice.
       - alert: KahunaNodeRestarts
         expr: changes(process_start_time_seconds{job=~"kahuna.*"}[30m]) >= 3
         labels: { severity: warning }

@@ -101,11 +101,6 @@ std::size_t encoded_bytes_bound(const access_record& record) {
   return bytes;
 }
 
-format_level level_needed_by(const access_record& record) {
-  const bool has_two_secrets = std::ranges::any_of(record.users, [](const user& u) { return u.old_secret.has_value(); });
-  return has_two_secrets ? format_level_of_two_secrets : format_level_of_rate_limits;
-}
-
 std::string_view text_of(right what) {
   switch (what) {
     case right::read:

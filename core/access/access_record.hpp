@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 
 namespace kahuna::access {
 
@@ -65,9 +64,6 @@ struct rate_limits {
 
   KAHUNA_FIELDS(rate_limits, requests_per_second, bytes_per_second)
 };
-
-inline constexpr format_level format_level_of_rate_limits = 6;
-inline constexpr format_level format_level_of_two_secrets = 8;
 
 struct user {
   std::string name;
@@ -144,9 +140,6 @@ bool is_access_name(std::string_view name);
 bool covers(const grant& wide, const grant& narrow);
 
 std::size_t encoded_bytes_bound(const access_record& record);
-
-// Returns the lowest level that loses nothing of the record. Files are written at it, so that older programs can read them.
-format_level level_needed_by(const access_record& record);
 
 // As in commands: "read", "read on prefix services/". Names that are not bare words are quoted: '…'.
 std::string_view text_of(right what);

@@ -11,11 +11,8 @@
 
 #include "core/access/access_record.hpp"
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 
 namespace kahuna::access {
-
-inline constexpr format_level format_level_of_secret_uses = 9;
 
 struct secret_use {
   std::string user;

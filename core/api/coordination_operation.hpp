@@ -22,11 +22,6 @@
 
 namespace kahuna::kv {
 
-// Introduced watches, sessions and locks.
-inline constexpr format_level format_level_of_coordination = 4;
-// Introduced lists of locks and sessions.
-inline constexpr format_level format_level_of_coordination_lists = 5;
-
 struct changes_response;
 struct attach_response;
 struct renew_response;
@@ -56,18 +51,12 @@ constexpr std::uint64_t enum_maximum(watched_kind) { return static_cast<std::uin
 inline constexpr std::uint32_t changes_wait_ms_max = 50'000;
 inline constexpr std::size_t changes_rows_max = 2'000;  // in an answer, unless a single commit has more
 
-inline constexpr format_level format_level_of_exceptions = 8;
 inline constexpr std::size_t excepted_ranges_max = 256;
 
 // Returns the changes of a range with stamps above `after`, in order; waits for the first one.
 struct changes_request {
   using response_type = changes_response;
-  static constexpr operation_row row{.name = "watch", .level = format_level_of_coordination};
-
-  format_level level() const {
-    if (!except.empty()) return format_level_of_exceptions;
-    return with_extensions ? format_level_of_backups : row.level;
-  }
+  static constexpr operation_row row{.name = "watch"};
 
   watched_kind kind = watched_kind::key;
   std::string name{};  // an empty prefix is every key; a bucket's is as in get_by_bucket_request
@@ -197,7 +186,7 @@ struct session_reference {
 struct attach_request : set_request {
   using response_type = attach_response;
   static constexpr operation_row row{
-      .name = "attach", .is_write = true, .adds_data = true, .level = format_level_of_coordination};
+      .name = "attach", .is_write = true, .adds_data = true};
 
   session_reference session{};
 
@@ -225,7 +214,7 @@ struct attach_response : set_response {
 // Keeps a part alive for another TTL. Error: lost.
 struct renew_request {
   using response_type = renew_response;
-  static constexpr operation_row row{.name = "renew", .level = format_level_of_coordination};
+  static constexpr operation_row row{.name = "renew"};
 
   partition_id partition{};
   session_reference session{};
@@ -242,7 +231,7 @@ struct renew_response {
 // Deletes the keys of a part and releases its locks. The session cannot be used afterwards, even if it never existed.
 struct end_session_request {
   using response_type = end_session_response;
-  static constexpr operation_row row{.name = "end_session", .level = format_level_of_coordination};
+  static constexpr operation_row row{.name = "end_session"};
 
   partition_id partition{};
   session_reference session{};
@@ -272,7 +261,7 @@ inline constexpr std::uint32_t lock_delay_ms_max = 600'000;
 // `key`: of the lock's record, in all these requests. Error: lost, if the session has ended.
 struct claim_request {
   using response_type = claim_response;
-  static constexpr operation_row row{.name = "lock", .level = format_level_of_coordination, .is_claim = true};
+  static constexpr operation_row row{.name = "lock", .is_claim = true};
 
   std::string key{};
   session_reference session{};  // with `expires_ms`: for this lock alone
@@ -305,7 +294,7 @@ struct claim_response {
 // Releases a lock by its token, or withdraws a claim by its number, which is then never granted.
 struct release_request {
   using response_type = release_response;
-  static constexpr operation_row row{.name = "unlock", .level = format_level_of_coordination, .is_claim = true};
+  static constexpr operation_row row{.name = "unlock", .is_claim = true};
 
   std::string key{};
   timestamp token{};          // 0: identified by session and number
@@ -327,7 +316,7 @@ struct release_response {
 // Sets the time left of a lock that was taken with `expires_ms`.
 struct relock_request {
   using response_type = relock_response;
-  static constexpr operation_row row{.name = "relock", .level = format_level_of_coordination, .is_claim = true};
+  static constexpr operation_row row{.name = "relock", .is_claim = true};
 
   std::string key{};
   timestamp token{};
@@ -347,7 +336,7 @@ struct relock_response {
 
 struct holders_request {
   using response_type = holders_response;
-  static constexpr operation_row row{.name = "holders", .level = format_level_of_coordination};
+  static constexpr operation_row row{.name = "holders"};
 
   std::string key{};
 
@@ -363,7 +352,7 @@ struct holders_response {
 // A transaction with this step commits only if the token still holds the lock. Error: lost.
 struct require_request {
   using response_type = require_response;
-  static constexpr operation_row row{.name = "require", .level = format_level_of_coordination};
+  static constexpr operation_row row{.name = "require"};
   static constexpr durability space = durability::persistent;
 
   std::string key{};
@@ -387,7 +376,7 @@ inline constexpr std::size_t listed_claims_max = 100;    // of a lock; its `wait
 // Lists a partition's locks that are held, waited for, or kept free by a delay, by name.
 struct locks_request {
   using response_type = locks_response;
-  static constexpr operation_row row{.name = "locks", .level = format_level_of_coordination_lists};
+  static constexpr operation_row row{.name = "locks"};
 
   partition_id partition{};
   std::string prefix{};     // of the names; empty: all locks
@@ -428,7 +417,7 @@ struct locks_response {
 // Lists the parts that open sessions have in a partition, oldest first. Leaves out sessions made for one lock with an expiry.
 struct sessions_request {
   using response_type = sessions_response;
-  static constexpr operation_row row{.name = "sessions", .level = format_level_of_coordination_lists};
+  static constexpr operation_row row{.name = "sessions"};
 
   partition_id partition{};
   std::string prefix{};     // only keys and locks under it, and sessions that have any; empty: all

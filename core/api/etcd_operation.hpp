@@ -14,18 +14,13 @@
 
 namespace kahuna::kv {
 
-inline constexpr format_level format_level_of_etcd = 5;
-
 // The largest etcd message has this many bytes more than the largest value of a key outside etcd's key space.
 inline constexpr std::size_t etcd_bytes_besides_value = 512 << 10;
 
-// From this level on, a revision may be larger, a watch may get it in pages, and a revocation may name a range of keys.
-inline constexpr format_level format_level_of_large_revisions = 6;
-
 // A revision is one log entry, and must fit into a frame between nodes (messages::node_frame_bytes_max) together with the
 // entries and messages that may come before it.
-constexpr std::size_t revision_bytes_max(std::size_t value_bytes_max, format_level level) {
-  return std::max<std::size_t>(2 * value_bytes_max + (2 << 20), level >= format_level_of_large_revisions ? 16 << 20 : 0);
+constexpr std::size_t revision_bytes_max(std::size_t value_bytes_max) {
+  return std::max<std::size_t>(2 * value_bytes_max + (2 << 20), 16 << 20);
 }
 
 // On the wire: never change or reuse a number.
@@ -54,7 +49,7 @@ struct etcd_response;
 // A put, delete_range, txn, compact, lease_grant, lease_revoke or replace. Error: invalid_argument, with etcd's text.
 struct etcd_write_request {
   using response_type = etcd_response;
-  static constexpr operation_row row{.name = "etcd_write", .is_write = true, .adds_data = true, .level = format_level_of_etcd};
+  static constexpr operation_row row{.name = "etcd_write", .is_write = true, .adds_data = true};
 
   etcd_method method = etcd_method::put;
   shared_bytes message{};
@@ -65,7 +60,7 @@ struct etcd_write_request {
 // Any other method, or a txn that only reads.
 struct etcd_read_request {
   using response_type = etcd_response;
-  static constexpr operation_row row{.name = "etcd_read", .level = format_level_of_etcd};
+  static constexpr operation_row row{.name = "etcd_read"};
 
   etcd_method method = etcd_method::range;
   shared_bytes message{};
@@ -79,7 +74,7 @@ struct etcd_read_request {
 // does not wait, or if its events have been removed.
 struct etcd_watch_request {
   using response_type = etcd_response;
-  static constexpr operation_row row{.name = "etcd_watch", .level = format_level_of_etcd};
+  static constexpr operation_row row{.name = "etcd_watch"};
 
   std::string first{};
   std::string range_end{};    // as in etcd: empty for `first` alone, a NUL byte for all keys from there on
@@ -93,8 +88,6 @@ struct etcd_watch_request {
   // The first change of revision `from` that is wanted, counted from 1. 0: an answer has only whole revisions, and lacks the
   // previous values of very large ones.
   std::uint32_t position = 0;
-
-  format_level level() const { return position > 1 ? format_level_of_large_revisions : row.level; }
 
   friend bool operator==(const etcd_watch_request&, const etcd_watch_request&) = default;
 

@@ -32,19 +32,11 @@ enum class durability : std::uint8_t {
 // The revision that absence reports.
 inline constexpr std::int64_t no_revision = -1;
 
-constexpr std::int64_t lifetime_of(std::int64_t expires_ms, std::chrono::milliseconds expires) {
-  return expires_ms != 0 ? expires_ms : expires.count();
-}
-
-// Only one number travels, whichever of the two was set.
 template <class Archive>
-void serialize_lifetime(Archive& archive, std::int64_t& expires_ms, std::chrono::milliseconds& expires) {
-  auto lifetime_ms = lifetime_of(expires_ms, expires);
+void serialize_lifetime(Archive& archive, std::chrono::milliseconds& expires) {
+  std::int64_t lifetime_ms = expires.count();
   archive& lifetime_ms;
-  if constexpr (!Archive::is_saving::value) {
-    expires_ms = lifetime_ms;
-    expires = {};
-  }
+  if constexpr (!Archive::is_saving::value) expires = std::chrono::milliseconds(lifetime_ms);
 }
 
 struct set_response;
@@ -67,8 +59,6 @@ struct set_request {
   using response_type = set_response;
   static constexpr operation_row row{.name = "set", .is_write = true, .adds_data = true};
 
-  format_level level() const { return restored ? format_level_of_backups : format_level_first; }
-
   std::string key{};
   shared_bytes value{};
   durability space = durability::persistent;
@@ -76,18 +66,17 @@ struct set_request {
   bool if_present = false;                    // xx
   std::optional<shared_bytes> if_value{};     // cmp: only if the value equals this
   std::optional<std::int64_t> if_revision{};  // cmprev: only if the revision is this; -1 = only if absent
-  std::int64_t expires_ms = 0;                // from when the leader takes the command; 0 = never
-  std::chrono::milliseconds expires{0};       // the same as a duration: give one of the two
+  std::chrono::milliseconds expires{0};       // from when the leader takes the command; 0 = never
   std::optional<restored_version> restored{};  // with an expiry of its own; only for persistent keys
 
-  std::int64_t lifetime_ms() const { return lifetime_of(expires_ms, expires); }
+  std::int64_t lifetime_ms() const { return expires.count(); }
 
   friend bool operator==(const set_request&, const set_request&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive& key& value& space& if_absent& if_present& if_value& if_revision;
-    serialize_lifetime(archive, expires_ms, expires);
+    serialize_lifetime(archive, expires);
     if (class_version >= 1) archive& restored;
   }
 };
@@ -121,7 +110,7 @@ struct get_response {
   shared_bytes value{};
   std::uint64_t expires_at_ms = 0;  // Unix time; 0 = never
   timestamp modified{};
-  bool is_of_session = false;  // it is deleted with a session. Nodes of format level 4 leave this out
+  bool is_of_session = false;  // it is deleted with a session
 
   friend bool operator==(const get_response&, const get_response&) = default;
 
@@ -140,10 +129,9 @@ struct exists_request {
   durability space = durability::persistent;
   timestamp as_of{};  // 0 = now
   // An absent key reports the last revision that it had, until it is forgotten. Only for persistent keys, and outside
-  // transactions. Nodes below level 9 report no revision.
+  // transactions.
   bool with_last_revision = false;
   // With `as_of`: the nodes keep the history of these keys for later reads, instead of that of `key` (client/history_pin.hpp).
-  // Nodes below level 9 keep that of all keys.
   std::optional<key_range> held{};
 
   friend bool operator==(const exists_request&, const exists_request&) = default;
@@ -152,9 +140,6 @@ struct exists_request {
   void serialize(Archive& archive, unsigned class_version) {
     archive & key & space & as_of;
     if (class_version >= 2) archive & with_last_revision & held;
-    // Older clients cannot say which keys they will read.
-    if constexpr (!Archive::is_saving::value)
-      if (class_version < 2 && as_of != timestamp{}) held.emplace();
   }
 };
 
@@ -173,8 +158,7 @@ struct delete_request {
   using response_type = delete_response;
   static constexpr operation_row row{.name = "delete", .is_write = true};
 
-  // Both conditions: as in set_request. Older nodes do not know them.
-  format_level level() const { return if_value || if_revision ? format_level_of_conditions : format_level_first; }
+  // Both conditions: as in set_request.
 
   std::string key{};
   durability space = durability::persistent;
@@ -205,8 +189,6 @@ struct extend_request {
   using response_type = extend_response;
   static constexpr operation_row row{.name = "extend", .is_write = true, .adds_data = true};  // it writes the value anew
 
-  format_level level() const { return if_value || if_revision ? format_level_of_conditions : format_level_first; }
-
   std::string key{};
   durability space = durability::persistent;
   std::int64_t expires_ms = 0;  // from when the leader takes the command; 0 removes the expiry
@@ -214,14 +196,14 @@ struct extend_request {
   std::optional<std::int64_t> if_revision{};
   std::chrono::milliseconds expires{0};  // as in set_request
 
-  std::int64_t lifetime_ms() const { return lifetime_of(expires_ms, expires); }
+  std::int64_t lifetime_ms() const { return expires.count(); }
 
   friend bool operator==(const extend_request&, const extend_request&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive& key& space;
-    serialize_lifetime(archive, expires_ms, expires);
+    serialize_lifetime(archive, expires);
     if (class_version >= 1) archive& if_value& if_revision;
   }
 };
@@ -240,15 +222,13 @@ struct extend_response {
 // Adds to a key that holds a whole number in decimal digits; an absent key counts as 0. The expiry stays.
 struct add_request {
   using response_type = add_response;
-  static constexpr operation_row row{.name = "add", .is_write = true, .adds_data = true, .level = 3};
+  static constexpr operation_row row{.name = "add", .is_write = true, .adds_data = true};
 
   std::string key{};
   durability space = durability::persistent;
   std::int64_t amount = 1;  // may be negative
   std::optional<std::int64_t> max{};  // only if the sum is not above this
   std::optional<std::int64_t> min{};  // only if the sum is not below this
-
-  format_level level() const { return min ? format_level_of_receipts : format_level_first; }
 
   friend bool operator==(const add_request&, const add_request&) = default;
 
@@ -292,9 +272,7 @@ struct get_by_bucket_request {
   timestamp as_of{};  // the keys that were live then; 0 = now. The same for all pages
   std::string before{};      // only keys less than this; empty = to the end
   bool is_reversed = false;  // the greatest key first
-  bool omits_values = false;  // only their sizes are wanted; nodes below level 8 send the values
-
-  format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
+  bool omits_values = false;  // only their sizes are wanted
 
   friend bool operator==(const get_by_bucket_request&, const get_by_bucket_request&) = default;
 
@@ -317,12 +295,10 @@ struct scan_by_prefix_request {
   std::string after{};
   std::uint32_t limit = 0;
   read_view view{};
-  std::uint32_t page_bytes = 0;  // not 0: asks for a smaller page than page_bytes_max; nodes below level 6 ignore it
+  std::uint32_t page_bytes = 0;  // not 0: asks for a smaller page than page_bytes_max
   std::string before{};          // these three as in get_by_bucket_request
   bool is_reversed = false;
   bool omits_values = false;
-
-  format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
 
   friend bool operator==(const scan_by_prefix_request&, const scan_by_prefix_request&) = default;
 
@@ -341,7 +317,7 @@ struct listed_key {
   std::int64_t revision = no_revision;
   std::uint64_t expires_at_ms = 0;
   timestamp modified{};
-  bool is_of_session = false;  // it is deleted with a session. Nodes of format level 4 leave this out
+  bool is_of_session = false;  // it is deleted with a session
   std::uint32_t omitted_bytes = 0;  // the size of the value, if the list leaves that out
 
   std::size_t value_bytes() const { return value.size() + omitted_bytes; }

@@ -25,12 +25,6 @@ enum class partition_mode : std::uint8_t {
 constexpr std::uint64_t enum_minimum(partition_mode) { return 0; }
 constexpr std::uint64_t enum_maximum(partition_mode) { return static_cast<std::uint64_t>(partition_mode::closed); }
 
-inline constexpr format_level format_level_of_closing = 7;
-
-constexpr partition_mode enumerator_at(partition_mode mode, format_level level) {
-  return mode == partition_mode::closed && level < format_level_of_closing ? partition_mode::restoring : mode;
-}
-
 // Whether the mode admits only the client that has set it.
 constexpr bool has_guest(partition_mode mode) { return mode == partition_mode::restoring || mode == partition_mode::closed; }
 
@@ -48,8 +42,7 @@ struct backup_times {
 };
 
 // A verification compares the replicas of a partition as of one log entry. The stamp of that entry names it.
-inline constexpr format_level format_level_of_verification = 6;
-
+//
 // How far one replica has come with a verification.
 struct replica_digest {
   timestamp asked{};          // the newest verification in the entries that the replica has applied
@@ -73,8 +66,7 @@ struct verification_result {
 
 // A standby is a cluster that stays `restoring`, while one client after another writes the newest backups into it. All its
 // partitions are marked, but only partition 0 has the other fields.
-inline constexpr format_level format_level_of_standby = 6;
-
+//
 struct standby_state {
   bool is_standby = false;
   timestamp reached{};       // the moment of the last backup that was written completely; 0: there is none yet
@@ -117,7 +109,7 @@ struct mode_response;
 // Changes the fields that are given, and returns the partition's mode. Repeating it is harmless.
 struct mode_request {
   using response_type = mode_response;
-  static constexpr operation_row row{.name = "mode", .level = format_level_of_backups};
+  static constexpr operation_row row{.name = "mode"};
 
   partition_id partition{};
   std::optional<partition_mode> mode{};           // its guest is the client that sends this
@@ -131,10 +123,6 @@ struct mode_request {
   bool is_about_standby() const { return standby.step != standby_step::none; }
   bool is_change() const {
     return mode || forgets_history || saved_until != timestamp{} || is_about_verification() || is_about_standby();
-  }
-  format_level level() const {
-    if (mode == partition_mode::closed) return format_level_of_closing;
-    return is_about_standby() ? format_level_of_standby : is_about_verification() ? format_level_of_verification : row.level;
   }
 
   friend bool operator==(const mode_request&, const mode_request&) = default;
@@ -165,7 +153,7 @@ struct mode_response {
 // Writes keys of a backup in one log entry, without conditions. Only while the partition is `restoring`, and for its client.
 struct restore_request {
   using response_type = mode_response;
-  static constexpr operation_row row{.name = "restore", .level = format_level_of_backups};
+  static constexpr operation_row row{.name = "restore"};
 
   // All of one partition. `revision`: the new one is at least this; no_revision: the key is deleted. Other fields but value and
   // expiry are ignored.

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <type_traits>
 
-#include "core/api/script_level.hpp"
-
 namespace kahuna::kv {
 
 KAHUNA_COMPILE_VARIANT(operation)
@@ -273,15 +271,10 @@ bool adds_data(const operation& op) {
   return space_of(op) != durability::ephemeral && operation_rows[op.index()].adds_data;
 }
 
-format_level level_of(const operation& op) {
-  const auto* asked = std::get_if<transaction_request>(&op);
-  if (const auto* script = asked != nullptr ? std::get_if<script_step>(&asked->step) : nullptr) return level_of(*script);
-  const auto needed = std::visit([](const auto& request) { return level_needed_by(request); }, op);
-  return space_of(op) == durability::etcd ? std::max(needed, format_level_of_etcd) : needed;
-}
+format_level level_of(const operation& op) { return operation_rows[op.index()].level; }
 
 error unknown_to(std::string_view nodes) {
-  return {errc::unavailable, "the operation, or a condition of it, is unknown to the older release of " + std::string(nodes) + "; upgrade all nodes"};
+  return {errc::unavailable, "the operation is unknown to the older release of " + std::string(nodes) + "; upgrade all nodes"};
 }
 
 bool is_refusal(const operation_response& response) {

@@ -76,7 +76,7 @@ bool is_whole(const operation& op);
 bool adds_data(const operation& op);
 bool adds_data(const std::vector<intended_write>& writes);
 
-// The lowest format level that knows all of it. It must not be sent to older nodes.
+// The lowest format level that knows it. It must not be sent to older nodes.
 format_level level_of(const operation& op);
 
 // The error for a request that needs a newer format level. `nodes`: "some of the cluster's nodes".

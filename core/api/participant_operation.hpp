@@ -22,11 +22,6 @@
 
 namespace kahuna::kv {
 
-inline constexpr format_level format_level_of_reservations = 7;
-inline constexpr format_level format_level_of_follower_reads = 7;
-inline constexpr format_level format_level_of_queued_reservations = 8;
-inline constexpr format_level format_level_of_tried_locks = 9;
-
 // As the bound on the size of a value that a reader wants.
 inline constexpr std::uint32_t any_value_bytes = UINT32_MAX;
 
@@ -40,7 +35,7 @@ struct observed_key {
   timestamp modified;
   bool is_live = false;
   // Not 0: the key is the record of a lock that the transaction requires. Only the holder with this token must still be there;
-  // the rest of the record may change. Participants of level 4 compare the fields above.
+  // the rest of the record may change.
   timestamp required_token{};
 
   friend bool operator==(const observed_key&, const observed_key&) = default;
@@ -99,10 +94,9 @@ struct participant_read {
   std::string key;
   lock_demand lock = lock_demand::none;
   wait_order order = wait_order::out_of_order;
-  // `key` is a bucket's name with its '/'. The bucket is locked, and nothing is read. A participant below level 7 locks a key of
-  // that name instead, which only makes aborts likelier.
+  // `key` is a bucket's name with its '/'. The bucket is locked, and nothing is read.
   bool is_bucket = false;
-  std::uint32_t value_bytes_max = any_value_bytes;  // a larger value is omitted, except by a participant below level 9
+  std::uint32_t value_bytes_max = any_value_bytes;  // a larger value is omitted
 
   friend bool operator==(const participant_read&, const participant_read&) = default;
 
@@ -151,7 +145,7 @@ enum class reserve_mode : std::uint8_t {
 // Does several participant_reads in their order, and waits for each lock. The answer is a vote. It has the first reads' answers, up
 // to a limit of bytes; a promise that would exceed that limit is refused. Repeated: an error after a promise, else like the reads.
 struct participant_reserve {
-  std::vector<wanted_lock> keys{};  // from a coordinator of level 7, instead of `reads`
+  std::vector<wanted_lock> keys{};  // always empty; only a new format level can remove it
   std::vector<participant_read> reads{};
   reserve_mode mode = reserve_mode::promised;
   bool may_restart = true;  // the transaction releases its keys and asks again, instead of being aborted
@@ -268,18 +262,6 @@ struct participant_request {
   partition_id anchor;
   std::uint64_t deadline_ms = 0;  // Unix time at which the transaction is rolled back unless it is committing
   participant_body body;
-
-  format_level level() const {
-    if (std::holds_alternative<read_point_request>(body)) return format_level_of_follower_reads;
-    const auto* outcome = std::get_if<participant_resolve>(&body);
-    if (outcome != nullptr && !outcome->reserved_writes.empty()) return format_level_of_reservations;
-    if (const auto* reserve = std::get_if<participant_reserve>(&body)) {
-      if (reserve->mode > reserve_mode::confirmed) return format_level_of_tried_locks;
-      return reserve->reads.empty() ? format_level_of_reservations : format_level_of_queued_reservations;
-    }
-    const auto* page = std::get_if<participant_list>(&body);
-    return page != nullptr ? page->list.level() : format_level_first;
-  }
 
   KAHUNA_FIELDS(participant_request, partition, id, term, anchor, deadline_ms, body)
 };

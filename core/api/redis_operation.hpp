@@ -12,8 +12,6 @@
 
 namespace kahuna::kv {
 
-inline constexpr format_level format_level_of_redis = 7;
-
 inline constexpr std::size_t redis_commands_max = 10'000;
 inline constexpr std::size_t redis_words_max = 20'001;  // of one command
 

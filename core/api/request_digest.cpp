@@ -13,10 +13,11 @@ namespace {
 // All releases must compute the same digest, so a request's later fields count only if it uses them.
 unsigned digested_class_version(const operation& op) {
   const auto* mode = std::get_if<mode_request>(&op);
-  if (mode != nullptr && mode->level() == mode_request::row.level) return 0;
+  if (mode != nullptr && mode->mode != partition_mode::closed && !mode->is_about_standby() && !mode->is_about_verification())
+    return 0;
   const auto* asked = std::get_if<transaction_request>(&op);
   const auto* list = asked != nullptr ? std::get_if<get_by_bucket_request>(&asked->step) : nullptr;
-  return list != nullptr && list->level() >= format_level_of_ranges ? 2 : 1;
+  return list != nullptr && (!list->before.empty() || list->is_reversed) ? 2 : 1;
 }
 
 }  // namespace

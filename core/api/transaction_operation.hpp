@@ -198,18 +198,6 @@ void for_each_keyed(const transaction_step& step, Visit visit) {
 // A rollback is accepted under any number.
 struct transaction_request {
   static constexpr operation_row row{.name = "transaction"};
-  format_level level() const {
-    if (std::holds_alternative<redis_step>(step)) return format_level_of_redis;
-    const bool has_receipt = std::holds_alternative<commit_with_receipt>(step) || is_whole(step);
-    auto highest = has_receipt ? format_level_of_receipts : format_level_first;
-    for_each_keyed(step, [&](const auto& request) { highest = std::max(highest, level_needed_by(request)); });
-    if (const auto* list = std::get_if<get_by_bucket_request>(&step)) highest = list->level();
-    if (!std::holds_alternative<require_request>(step))
-      for_each_keyed(step, [&]<class Request>(const Request&) {
-        if constexpr (std::is_same_v<Request, require_request>) highest = format_level_of_ranges;
-      });
-    return highest;
-  }
 
   transaction_header transaction;
   std::uint32_t number = 1;  // rises by one from step to step
@@ -288,7 +276,7 @@ struct read_clock_request {
   static constexpr operation_row row{.name = "read_clock"};
 
   partition_id partition;
-  // The nodes keep the history of these keys for reads as of the answer. Nodes below level 9 keep that of all keys.
+  // The nodes keep the history of these keys for reads as of the answer.
   std::optional<key_range> held = key_range{};
 
   friend bool operator==(const read_clock_request&, const read_clock_request&) = default;

@@ -34,7 +34,6 @@ std::optional<error> validate_expiry(std::int64_t expires_ms) {
 // Of a request that takes a number or a duration.
 template <class Request>
 std::optional<error> validate_lifetime(const Request& r) {
-  if (r.expires_ms != 0 && r.expires.count() != 0) return invalid("expires and expires_ms contradict each other; give one of them");
   return validate_expiry(r.lifetime_ms());
 }
 

@@ -3,10 +3,15 @@
 // The list is closed: a code is added only where some caller would do something else with it.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
+#include <expected>
+#include <functional>
 #include <iosfwd>
+#include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -65,31 +70,60 @@ struct error {
   }
 };
 
-// A value or the error that prevented it.
-template <class T>
-class [[nodiscard]] result {
+// A value or the error that prevented it: a std::expected that is made from an error without std::unexpected. Asking for the
+// part that it does not have throws.
+template <class T, class Error = kahuna::error>
+class [[nodiscard]] result : public std::expected<T, Error> {
+  using base = std::expected<T, Error>;
+
  public:
-  result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  result(kahuna::error e) : state_(std::in_place_index<1>, std::move(e)) {}
+  result(T value) : base(std::in_place, std::move(value)) {}
+  result(Error e) : base(std::unexpect, std::move(e)) {}
+  result(std::unexpected<Error> e) : base(std::move(e)) {}
+  template <std::same_as<base> Expected>
+  result(Expected other) : base(std::move(other)) {}
 
-  bool has_value() const { return state_.index() == 0; }
-  explicit operator bool() const { return has_value(); }
+  T& operator*() & { return base::value(); }
+  const T& operator*() const& { return base::value(); }
+  T&& operator*() && { return std::move(base::value()); }
+  T* operator->() { return &base::value(); }
+  const T* operator->() const { return &base::value(); }
 
-  // Requires has_value().
-  T& value() & { return std::get<0>(state_); }
-  const T& value() const& { return std::get<0>(state_); }
-  T&& value() && { return std::get<0>(std::move(state_)); }
-  T& operator*() & { return value(); }
-  const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
-  T* operator->() { return &value(); }
-  const T* operator->() const { return &value(); }
+  const Error& error() const {
+    if (base::has_value()) throw std::logic_error("error() was called on a result that has a value");
+    return base::error();
+  }
 
-  // Requires !has_value().
-  const kahuna::error& error() const { return std::get<1>(state_); }
+  // Those of std::expected would refuse a function that returns a result, and would not return one.
+  template <class Self, class Function>
+  auto and_then(this Self&& self, Function&& next) {
+    using returned = std::remove_cvref_t<std::invoke_result_t<Function, decltype(*std::forward<Self>(self))>>;
+    if (!self) return returned(std::unexpected(self.error()));
+    return returned(std::invoke(std::forward<Function>(next), *std::forward<Self>(self)));
+  }
+  template <class Self, class Function>
+  auto or_else(this Self&& self, Function&& recover) {
+    using returned = std::remove_cvref_t<std::invoke_result_t<Function, const Error&>>;
+    if (self) return returned(*std::forward<Self>(self));
+    return returned(std::invoke(std::forward<Function>(recover), self.error()));
+  }
+  template <class Self, class Function>
+  auto transform(this Self&& self, Function&& convert) {
+    return as_result(std::forward<Self>(self).base::transform(std::forward<Function>(convert)));
+  }
+  template <class Self, class Function>
+  auto transform_error(this Self&& self, Function&& convert) {
+    return as_result(std::forward<Self>(self).base::transform_error(std::forward<Function>(convert)));
+  }
 
  private:
-  std::variant<T, kahuna::error> state_;
+  template <class Value, class Failure>
+  static auto as_result(std::expected<Value, Failure> plain) {
+    if constexpr (std::is_void_v<Value> || std::is_same_v<Value, Failure>)
+      return plain;
+    else
+      return result<Value, Failure>(std::move(plain));
+  }
 };
 
 }  // namespace kahuna

@@ -30,7 +30,7 @@ class key_space {
   virtual result<std::unique_ptr<key_state>> at(std::int64_t revision) const = 0;
   virtual bool has_lease(std::int64_t id) const = 0;
   // Of the changes of one request, as entry_bytes_of() counts them.
-  virtual std::size_t changed_bytes_max() const { return kv::revision_bytes_max(0, format_level_max); }
+  virtual std::size_t changed_bytes_max() const { return kv::revision_bytes_max(0); }
 };
 
 inline constexpr std::size_t key_bytes_max = 4'096;

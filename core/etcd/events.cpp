@@ -17,7 +17,7 @@ class page_writer {
   page_writer(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from)
       : store_(store), asked_(asked), range_(range_of(asked.first, asked.range_end)), page_{.upto = from - 1} {}
 
-  // A revision is split only if it is the first one of the page, and the cluster's level lets the rest be asked for.
+  // A revision is split only if it is the first one of the page, and the watch can ask for the rest.
   std::optional<error> add(std::int64_t revision, const log_revision& changed) {
     const auto bytes_before = message_.size();
     const std::size_t first = revision == asked_.from && asked_.position != 0 ? asked_.position - 1 : 0;
@@ -25,7 +25,7 @@ class page_writer {
       const auto& change = changed.changes[at];
       if (change.is_delete ? asked_.without_deletes : asked_.without_puts) continue;
       if (!range_.contains(change.key)) continue;
-      if (is_full() && (may_split_ || bytes_before != 0)) {
+      if (is_full() && (asked_.position != 0 || bytes_before != 0)) {
         page_.is_cut = true;
         if (bytes_before == 0)
           page_.position = static_cast<std::uint32_t>(at + 1);
@@ -72,7 +72,7 @@ class page_writer {
     if (asked_.with_previous && !is_new) {
       auto previous = value_before(store_, change.key, revision);
       if (!previous) return previous.error();
-      if (*previous && (may_split_ || previous_bytes_ + (*previous)->value.size() <= previous_bytes_max)) {
+      if (*previous && (asked_.position != 0 || previous_bytes_ + (*previous)->value.size() <= previous_bytes_max)) {
         previous_bytes_ += (*previous)->value.size();
         told.prev_kv = std::move(*previous);
       }
@@ -86,8 +86,6 @@ class page_writer {
   const kv::partition_store& store_;
   const kv::etcd_watch_request& asked_;
   const key_range range_;
-  const bool may_split_ =
-      asked_.position > 1 || (asked_.position == 1 && store_.level() >= kv::format_level_of_large_revisions);
   events_page page_;
   std::string message_;
   std::size_t events_ = 0;

@@ -78,8 +78,7 @@ struct log_entry {
 struct compaction {
   std::int64_t revision = -1;  // older ones can't be read; -1: all can
   std::int64_t swept = 0;      // versions that were replaced up to this revision are removed
-  // Of the next revision. A leader of an older release ignores this, and sweeps that revision from its beginning.
-  std::uint64_t swept_changes = 0;
+  std::uint64_t swept_changes = 0;  // of the next revision
 
   // The oldest revision of which nothing is removed.
   std::int64_t oldest_whole() const { return swept + (swept_changes != 0 ? 1 : 0); }

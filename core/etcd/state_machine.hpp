@@ -178,7 +178,7 @@ class state_machine {
   void answer_unchanged(const kv::partition_request& request, const kv::write_result& result, kv::operation_response answer,
                         instant now);
 
-  std::size_t revision_bytes_max() const { return kv::revision_bytes_max(host_.view().value_bytes_max, store_.level()); }
+  std::size_t revision_bytes_max() const { return kv::revision_bytes_max(host_.view().value_bytes_max); }
   // 0: nothing is under way.
   kv::proposal_number last_proposal() const { return under_way_.empty() ? 0 : under_way_.back().proposal; }
   under_way& open_entry(std::size_t bytes);

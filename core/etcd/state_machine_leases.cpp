@@ -38,8 +38,6 @@ void state_machine::add_lease(std::int64_t id, std::int64_t ttl, timestamp stamp
 result<state_machine::written> state_machine::revoke(std::string_view message, timestamp stamp) {
   auto asked = protobuf::decode<lease_revoke_request>(message);
   if (!asked) return error_of(failure::malformed);
-  // A node of a lower level has not checked the right to the range.
-  if (store_.level() < kv::format_level_of_large_revisions) asked->range.reset();
   std::ranges::sort(asked->keys);
   const auto found = leases_.find(asked->id);
   if (found == leases_.end()) return error_of(failure::lease_not_found);
@@ -198,7 +196,7 @@ result<std::string> state_machine::time_to_live(std::string_view message, instan
   lease_time_to_live_response answer{{}, asked->id, left.count(), found->second.ttl, {}};
   // The applied state changes between slices, as long as earlier proposals are under way.
   if (lease_keys_ && lease_keys_->revision != applied_revision_) lease_keys_.reset();
-  if (asked->keys && asked->keys_max != 0 && !lease_keys_ && store_.level() >= kv::format_level_of_large_revisions) {
+  if (asked->keys && asked->keys_max != 0 && !lease_keys_) {
     auto outer = outer_keys_of_lease(asked->id, asked->keys_max);
     if (!outer) return outer.error();
     answer.keys = std::move(*outer);

@@ -92,7 +92,7 @@ class leadership_rounds {
 
   void on_reads(const reads_of& asked);
   void on_answer(node_id peer, const leadership_answer& answer);
-  // `is_askable`: the node is connected, and speaks the format level.
+  // `is_askable`: the node is connected.
   void on_peer(node_id peer, bool is_askable);
   void tick();
 

@@ -135,7 +135,7 @@ struct install_snapshot_request {
 };
 
 // A request whose number has this bit carries no piece. It asks whether as many pieces as its other bits say have arrived. If so, the
-// answer has this bit in its `next_number`. Programs below format level 9 take the question for a piece that has come too early.
+// answer has this bit in its `next_number`.
 inline constexpr std::uint64_t snapshot_question_bit = std::uint64_t{1} << 63;
 
 // The pieces before `next_number` are stored. The end of a transfer is acknowledged by an append_response.

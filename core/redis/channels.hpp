@@ -17,7 +17,6 @@
 
 namespace kahuna::redis {
 
-inline constexpr format_level format_level_of_channels = 9;
 inline constexpr std::size_t channel_bytes_max = 1024;  // also of a pattern
 // Far longer than a transaction may take, since a watch passes over a value that has expired before its commit.
 inline constexpr std::int64_t message_lifetime_ms = 60'000;

@@ -45,8 +45,6 @@ constexpr command_row other_rows[] = {
 // These come before the name in the errors of a client's and of a script's unknown command.
 constexpr std::string_view unknown_to_port = "ERR unknown command '", unknown_to_script = "ERR the command '";
 
-constexpr std::string_view commands_of_level_8[] = {"hlen", "hkeys", "hvals", "hsetnx", "hscan", "strlen", "delifeq", "delex"};
-
 bool publishes(const command_row& row) { return row.layout == key_layout::channel || row.name == publishing_eval; }
 
 // Whether it is a SET that returns the old value, or compares it. An argument that only looks like such an option counts too.
@@ -135,16 +133,6 @@ void add_keys(const command_row& row, const kv::redis_command& command, std::vec
 
 bool needs_values(const command_row& row, const kv::redis_command& command) {
   return row.need == key_need::value || is_reading_set(row, command);
-}
-
-format_level level_of(const command_row& row, const kv::redis_command& command) {
-  if (publishes(row)) return format_level_of_channels;
-  const auto& words = command.words;
-  const bool is_newer =
-      std::ranges::find(commands_of_level_8, row.name) != std::end(commands_of_level_8) ||
-      (row.name == "set" && std::any_of(words.begin() + 3, words.end(), is_comparison)) ||
-      std::ranges::any_of(key_places(row, command), [&](auto place) { return needs_escape(words[place].view()); });
-  return is_newer ? format_level_of_more_commands : kv::format_level_of_redis;
 }
 
 reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps) {

@@ -23,8 +23,6 @@ enum class key_use : std::uint8_t { read, write, both };
 // `name`: the command does not look at the old values of its keys, and does not write them again.
 enum class key_need : std::uint8_t { value, name };
 
-inline constexpr format_level format_level_of_more_commands = 8;
-
 // A script need not name its channels. The port sends EVAL under this name if the script may publish, and the step then has the
 // key that stands for all channels.
 inline constexpr const char* publishing_eval = "eval+publish";
@@ -68,8 +66,6 @@ std::optional<reply> check_key_count(const kv::redis_command& command);
 std::vector<std::size_t> key_places(const command_row& row, const kv::redis_command& command);
 void add_keys(const command_row& row, const kv::redis_command& command, std::vector<kv::redis_key>& keys);
 bool needs_values(const command_row& row, const kv::redis_command& command);
-// Returns the format level from which every node knows the command, its options and its keys.
-format_level level_of(const command_row& row, const kv::redis_command& command);
 
 // Runs a command other than a script, and adds its cost to `steps`. A command that fails changes nothing.
 reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps);

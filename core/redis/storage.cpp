@@ -43,8 +43,6 @@ std::string stored_key(std::uint8_t database, std::string_view name) {
   return key;
 }
 
-bool needs_escape(std::string_view name) { return escaped_from(name) != std::string_view::npos; }
-
 std::string name_of_key(std::string_view stored) {
   const auto from = stored.find(escape_marker);
   std::string name(stored.substr(0, from));

@@ -19,7 +19,6 @@ constexpr kv::durability space_of(std::uint8_t database) {
 }
 // Returns "redis3:NAME", in which a name with NUL is escaped. If one name begins with another, so do their keys.
 std::string stored_key(std::uint8_t database, std::string_view name);
-bool needs_escape(std::string_view name);
 // Returns the name that a client sees. `stored` is a key without the prefix of its database.
 std::string name_of_key(std::string_view stored);
 

@@ -4,7 +4,6 @@
 
 #include "core/base/sorted_nodes.hpp"
 #include "core/replica/logs/epoch.hpp"
-#include "core/routing/history_rules.hpp"
 #include "core/routing/shared_logs.hpp"
 
 namespace kahuna::replica {
@@ -16,11 +15,8 @@ constexpr raft::log_position first_of_guest{begin_of_epoch(1), {}};
 
 }  // namespace
 
-// All founders must make the same plan, whatever their release. So it is made for the level that has introduced this way.
 routing::partition_map formed_as_planned(routing::partition_map formed) {
   formed.is_formed_as_planned = true;
-  formed.level = formed.noted_level = routing::format_level_of_whole_logs;
-  formed.history.rules = routing::default_rules();
   routing::set_hosts(formed, plan_layout(formed).value_or(layout{}).hosts);
   return formed;
 }

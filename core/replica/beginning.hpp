@@ -1,8 +1,8 @@
 // How a replica begins that has no data yet. Pure.
 //
-// A cluster is formed *as planned*: its guests begin in their hosts' logs, and the planned leaders campaign first. Founders of
-// older releases, and those with `--logs own`, begin with a log for each partition. The two ways would give a partition two
-// logs, so nodes that differ in it open no link, and a founder that has never voted changes its way.
+// A cluster is formed *as planned*: its guests begin in their hosts' logs, and the planned leaders campaign first. Founders with
+// `--logs own` begin with a log for each partition. The two ways would give a partition two logs,
+// so nodes that differ in it open no link, and a founder that has never voted changes its way.
 #pragma once
 
 #include <compare>
@@ -20,10 +20,10 @@ routing::partition_map formed_as_planned(routing::partition_map formed);
 struct formation_rank {
   bool has_had_leader = false;  // of partition 0, which has written the map
   bool takes_part = false;      // it does not wait for other founders
-  bool is_older_way = false;    // which all releases know
+  bool has_own_logs = false;
 
   formation_rank(const routing::partition_map& map, bool is_waiting)
-      : has_had_leader(map.version > 1), takes_part(!is_waiting), is_older_way(!map.is_formed_as_planned) {}
+      : has_had_leader(routing::is_formed(map)), takes_part(!is_waiting), has_own_logs(!map.is_formed_as_planned) {}
   friend auto operator<=>(const formation_rank&, const formation_rank&) = default;
 };
 

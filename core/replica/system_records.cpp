@@ -15,8 +15,6 @@ map_access access_to_map(map_access::decoder decode) {
   return {partition_map_key, [decode = std::move(decode)](std::string_view stored) -> result<routing::partition_map> {
             auto map = decode(stored);
             if (!map) return map.error();
-            // The first format has only the members.
-            if (map->placements.empty()) routing::complete_formed(*map);
             if (!routing::is_well_formed(*map)) return error{errc::data_corrupted, "its fields contradict each other"};
             return map;
           }};

@@ -93,7 +93,7 @@ class record_access {
 
 using map_access = record_access<routing::partition_map>;
 
-// `decode`: only decodes.
+// `decode` need not check the map.
 map_access access_to_map(map_access::decoder decode);
 
 }  // namespace kahuna::replica

@@ -16,8 +16,6 @@ constexpr std::chrono::seconds urgent_halving_pause{5};
 constexpr std::uint64_t compacted_bytes_in_a_ms = 1'000;
 // A halving that removes at most this fraction of the rule's history needs no pause.
 constexpr std::uint64_t little_divisor = 8;
-// Nodes that know no rules tell no figures, so it is not known whether the history helps.
-constexpr std::uint64_t blindly_kept_ms_min = 3'600'000;
 
 horizon_report sum_of_reports(const std::string& prefix, std::uint64_t kept_ms, const std::vector<horizon_report>& reports) {
   horizon_report sum{prefix, kept_ms};
@@ -36,7 +34,7 @@ horizon_report sum_of_reports(const std::string& prefix, std::uint64_t kept_ms, 
 }  // namespace
 
 void history_horizons::step(const std::map<std::string, pressure>& pressed, const std::vector<horizon_report>& reports,
-                            format_level level, instant now) {
+                            instant now) {
   for (auto& [prefix, rule] : rules_)
     if (!pressed.contains(prefix) && !rule.released_at) rule = {.kept_ms = rule.kept_ms, .released_at = now};
   std::erase_if(rules_, [&](const auto& entry) {
@@ -64,9 +62,8 @@ void history_horizons::step(const std::map<std::string, pressure>& pressed, cons
         !rule.was_released && sum.measured >= need.partitions && sum.removed_bytes <= sum.history_bytes / little_divisor;
     const std::chrono::milliseconds compaction(sum.removed_bytes / sum.swept / compacted_bytes_in_a_ms);
     if (!has_lost_little && now < swept_at + compaction + (need.is_urgent ? urgent_halving_pause : halving_pause)) continue;
-    const bool is_blind = level < history_rule::level_min && !need.is_urgent;
     const auto age_ms = rule.kept_ms != 0 ? rule.kept_ms : sum.oldest_age_ms;
-    shorten_to(std::max(age_ms / 2, is_blind ? blindly_kept_ms_min : kept_ms_min));
+    shorten_to(std::max(age_ms / 2, kept_ms_min));
   }
 }
 

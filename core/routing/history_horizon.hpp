@@ -18,7 +18,6 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/time.hpp"
 
 namespace kahuna::routing {
@@ -26,8 +25,6 @@ namespace kahuna::routing {
 // How far the leaders of some partitions have carried out a horizon. A partition in which readers hold the history is neither
 // sweeping nor swept.
 struct horizon_report {
-  static constexpr format_level level_min = 9;
-
   std::string prefix{};             // of the rule
   std::uint64_t kept_ms = 0;        // the horizon; 0: it is not chosen yet
   std::uint64_t oldest_age_ms = 0;  // of the history; only until the horizon is chosen
@@ -50,9 +47,8 @@ class history_horizons {
   };
 
   // `pressed` has all rules that give way in some partition, by prefix. `reports` are the newest ones of all nodes, this one
-  // included. `level` is the cluster's.
-  void step(const std::map<std::string, pressure>& pressed, const std::vector<horizon_report>& reports, format_level level,
-            instant now);
+  // included.
+  void step(const std::map<std::string, pressure>& pressed, const std::vector<horizon_report>& reports, instant now);
 
   bool is_idle() const { return rules_.empty(); }
   // Returns 0 if the rule has no horizon.

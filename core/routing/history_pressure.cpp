@@ -25,7 +25,6 @@ history_worth worth_of(const std::string& prefix, const history_setting& setting
 
 // Returns nothing if all history together would not help.
 std::vector<std::string> prefixes_to_press(const disk_shortage& disk, const history_setting& setting) {
-  if (disk.helpful_bytes == 0) return {""};
   std::map<history_worth, std::vector<const history_usage*>> by_worth;
   for (const auto& usage : disk.history)
     if (usage.disk_bytes >= disk.helpful_bytes / negligible_divisor)

@@ -20,7 +20,7 @@ struct disk_shortage {
   // As `helpful_bytes`: the figures are from before the shortage, so nothing may be concluded from them.
   static constexpr std::uint64_t still_counting = ~std::uint64_t{0};
 
-  std::uint64_t helpful_bytes = 0;  // 0: the node runs an older release, and tells no figures
+  std::uint64_t helpful_bytes = 0;
   bool is_nearly_full = false;
   std::vector<history_usage> history{};
 };

@@ -35,8 +35,7 @@ std::optional<unsigned> redis_database_of(std::string_view prefix) {
   return std::nullopt;
 }
 
-history_setting with_internal_rules(history_setting said, format_level level) {
-  if (level < format_level_of_internal_rules) return said;
+history_setting with_internal_rules(history_setting said) {
   for (const auto prefix : internal_prefixes) {
     const auto place = std::ranges::find_if(said.rules, [&](const history_rule& rule) { return rule.prefix >= prefix; });
     if (place == said.rules.end() || place->prefix != prefix)

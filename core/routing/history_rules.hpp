@@ -21,7 +21,7 @@ bool is_default(const history_rule& rule);
 std::optional<unsigned> redis_database_of(std::string_view prefix);
 
 // Adds the rules of internal keys (internal_keys.hpp), unless an operator has given a rule for exactly their prefix.
-history_setting with_internal_rules(history_setting said, format_level level);
+history_setting with_internal_rules(history_setting said);
 
 // Returns nullptr if no rule has exactly this prefix.
 const history_rule* find_rule(const std::vector<history_rule>& rules, std::string_view prefix);
@@ -34,7 +34,7 @@ std::vector<history_rule> rules_that_override(const std::vector<history_rule>& r
 
 std::optional<std::string> why_no_rule_prefix(std::string_view prefix);
 
-// Whether the command sets or removes a rule. Formats below history_rule::level_min would leave that part out.
+// Whether the command sets or removes a rule.
 bool changes_rules(const membership_command& command);
 
 // "36h": in the largest unit that leaves nothing out, so that it can be given again.

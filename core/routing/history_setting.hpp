@@ -10,13 +10,11 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 
 namespace kahuna::routing {
 
 // Applies to the keys with this prefix, unless a rule with a longer prefix does. It inherits nothing from other rules.
 struct history_rule {
-  static constexpr format_level level_min = 8;
   static constexpr std::size_t count_max = 100;
   static constexpr std::size_t prefix_bytes_max = 256;
 
@@ -30,8 +28,6 @@ struct history_rule {
 
 // The two limits apply to keys without a rule. If one is missing, each node's own option applies.
 struct history_setting {
-  static constexpr format_level level_min = 3;  // the lowest of a cluster that can have one
-
   std::optional<std::uint64_t> revisions_max{};  // of a key; 0: all
   std::optional<std::uint64_t> age_ms_max{};     // 0: for ever
   // By rising prefix. No prefix is empty, and none begins with the reserved prefix.

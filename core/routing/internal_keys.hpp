@@ -9,8 +9,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/base/format_level.hpp"
-
 namespace kahuna::routing {
 
 // A grant that covers this prefix by accident covers all Redis keys too.
@@ -22,8 +20,6 @@ inline constexpr std::string_view channel_bucket = "redis#channel:";
 inline constexpr std::array internal_prefixes{channel_bucket, cursor_prefix};
 
 inline constexpr std::uint64_t internal_history_ms = 60'000;
-// Older leaders would refuse to read all keys as of a moment that only internal keys have lost.
-inline constexpr format_level format_level_of_internal_rules = 9;
 
 // Returns the internal prefix of the key, or "" if it has none.
 constexpr std::string_view internal_prefix_of(std::string_view key) {

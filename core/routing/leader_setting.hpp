@@ -5,23 +5,20 @@
 #include <string>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 
 namespace kahuna::routing {
 
 // On disk and on the wire: never change or reuse a number.
 enum class leader_choice : std::uint8_t {
-  automatic = 0,  // as `gather`, but see `is_one_too_busy`
+  automatic = 0,  // as `gather`
   spread = 1,     // evenly over all nodes
   gather = 2,     // on one node
 };
 
 struct leader_setting {
-  static constexpr format_level level_min = 5;  // the lowest of a cluster that can have one
-
   leader_choice choice = leader_choice::automatic;
-  bool is_one_too_busy = false;  // set by nodes below format level 8; until that level, `automatic` then spreads
+  bool is_one_too_busy = false;  // unused; stored maps have it
   std::string zone{};            // whose members lead if they can; "": none is preferred
 
   friend bool operator==(const leader_setting&, const leader_setting&) = default;

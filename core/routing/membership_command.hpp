@@ -8,7 +8,6 @@
 #include <variant>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
@@ -47,7 +46,7 @@ struct join_cluster {
   std::uint16_t port = 0;                 // that it listens on
   std::uint32_t election_timeout_ms = 0;  // is compared, so that a forgotten option is noticed
   bool is_rejoin = false;                 // a former member without its data joins under a new number
-  node_id known_as{};  // the name's number in the newest map that the node saw; no_node: from an older release
+  node_id known_as{};  // the name's number in the newest map that the node saw
 
   friend bool operator==(const join_cluster&, const join_cluster&) = default;
 
@@ -94,8 +93,6 @@ struct drain_member {
 
 // Sets how many replicas each partition has. Lowering the factor is refused while a member does not answer.
 struct set_replication_factor {
-  static constexpr format_level level_min = 6;
-
   std::uint32_t factor = 0;
 
   KAHUNA_FIELDS(set_replication_factor, factor)
@@ -111,8 +108,6 @@ struct change_move {
 
 // Names the zone whose members are preferred as leaders. Refused if no member is in that zone.
 struct set_leader_zone {
-  static constexpr format_level level_min = 7;
-
   std::string zone{};  // "": no zone is preferred
 
   KAHUNA_FIELDS(set_leader_zone, zone)

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 
 namespace kahuna::routing {
@@ -26,10 +25,8 @@ struct partition_load {
   KAHUNA_FIELDS(partition_load, partition, cost, is_hot)
 };
 
-// What a node of format level 7 has recently served as a leader. Newer nodes send it empty, and ignore it.
+// Nodes send this empty, and ignore it. Only a new format level can remove it.
 struct leader_report {
-  static constexpr format_level level_min = 7;
-
   std::uint64_t requests = 0;  // of clients, in a second
   std::uint64_t spanning = 0;  // those of them that take a transaction to another partition than its anchor
   std::vector<partition_load> partitions{};

@@ -48,6 +48,8 @@ partition_map form_cluster(std::vector<std::pair<std::string, std::string>> memb
     identity += ' ' + name + '=' + address;
   }
   map.cluster_id = stable_hash(identity);
+  // The founders may run different releases.
+  map.level = map.noted_level = format_level_min;
   complete_formed(map);
   return map;
 }

@@ -111,11 +111,16 @@ struct partition_map {
 };
 
 inline constexpr std::uint32_t partitions_max = 4096;
-inline constexpr format_level format_level_of_hosts = 7;
 
 // Whether the functions below can be asked of a map that came from elsewhere: 1 to partitions_max partitions, each held by one
 // member or more; members by rising ids above 0 and below the next one's; a replication factor of 1 or more; a level that was noted.
 bool is_well_formed(const partition_map& map);
+
+// Whether the cluster may still have members that run a release older than the previous one. A node goes by no such map.
+inline bool is_outdated(const partition_map& map) { return map.noted_level < format_level_min; }
+
+// Whether the cluster has stored this map in partition 0, which the founders' first map is not.
+inline bool is_formed(const partition_map& map) { return map.version > 1; }
 
 inline constexpr std::string_view reserved_prefix = "__kahuna:";
 
@@ -134,7 +139,7 @@ std::vector<node_id> replicas_of(const partition_map& map, partition_id partitio
 partition_map form_cluster(std::vector<std::pair<std::string, std::string>> members, std::uint32_t partitions,
                            std::uint32_t replication_factor);
 
-// Puts into a map of class version 0, which was never changed since its cluster was formed, what such a map went without saying.
+// Gives the founders their replicas. The map must never have been changed.
 void complete_formed(partition_map& map);
 
 // The member with this id or name; nullptr where there is none. Of two of a name it is the one that does not leave.

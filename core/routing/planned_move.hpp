@@ -6,14 +6,11 @@
 #include <string>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 
 namespace kahuna::routing {
 
 struct planned_move {
-  static constexpr format_level level_min = 7;
-
   std::string to{};          // an address of the standby; empty: the cluster does not move
   bool is_decided = false;   // the standby has everything, and may be serving
   std::uint64_t number = 0;  // random, so that a cancelled move cannot decide a later one; at last, see move_steps.cpp

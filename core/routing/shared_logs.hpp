@@ -7,13 +7,9 @@
 
 namespace kahuna::routing {
 
-// From this level on, a cluster is formed in its planned logs, and a log keeps its guests while its voters change.
-inline constexpr format_level format_level_of_whole_logs = 9;
-
 // Returns the host of each partition.
 std::vector<partition_id> hosts_of(const partition_map& map);
-// `hosts` is by partition, or empty if each has its own log. One log for all is written as `sharing`, which older programs
-// read.
+// `hosts` is by partition, or empty if each has its own log. One log for all is written as `sharing`.
 void set_hosts(partition_map& map, std::vector<partition_id> hosts);
 
 std::vector<partition_id> guests_of(const partition_map& map, partition_id host);

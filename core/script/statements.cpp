@@ -42,7 +42,7 @@ void statements::begin(opcode code, std::size_t name, const value& operand) {
   else if (code == opcode::begin_delete)
     request_ = kv::delete_request{.key = key, .space = space};
   else if (code == opcode::begin_extend)
-    request_ = kv::extend_request{.key = key, .space = space, .expires_ms = expiry_for("EXTEND", operand)};
+    request_ = kv::extend_request{.key = key, .space = space, .expires = std::chrono::milliseconds(expiry_for("EXTEND", operand))};
   else if (code == opcode::begin_add)
     request_ = kv::add_request{.key = key, .space = space, .amount = integer_for(meter_, "ADD", operand)};
   else
@@ -92,7 +92,7 @@ void statements::add_option(opcode code, const value& operand) {
   if (code == opcode::if_present) set.if_present = true;
   if (code == opcode::if_value) set.if_value = kept_bytes_for("CMP", operand);
   if (code == opcode::if_revision) set.if_revision = integer_for(meter_, "CMPREV", operand);
-  if (code == opcode::expire) set.expires_ms = expiry_for("EX", operand);
+  if (code == opcode::expire) set.expires = std::chrono::milliseconds(expiry_for("EX", operand));
 }
 
 void statements::add_bucket_option(opcode code, const value& operand) {

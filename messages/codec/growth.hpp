@@ -15,7 +15,7 @@ struct growth {
   unsigned number;
 };
 
-// By rising levels, from level 1 on. Empty: it has not grown since level 1, or is newer than that as a whole.
+// By rising levels, from format_level_min on. Empty: it has not grown since that level.
 template <class T>
 inline constexpr std::array<growth, 0> growths_of{};
 

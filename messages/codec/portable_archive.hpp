@@ -39,7 +39,6 @@
 #include "messages/codec/class_versions.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/codec/enum_maximum.hpp"
-#include "messages/codec/trial_growth.hpp"
 
 namespace kahuna::messages {
 
@@ -98,10 +97,7 @@ class portable_output {
     if constexpr (std::is_same_v<T, bool>) {
       put_byte(x ? 1 : 0);
     } else if constexpr (std::is_enum_v<T>) {
-      if constexpr (requires { enumerator_at(x, level_); })
-        save(static_cast<std::underlying_type_t<T>>(enumerator_at(x, level_)));
-      else
-        save(static_cast<std::underlying_type_t<T>>(x));
+      save(static_cast<std::underlying_type_t<T>>(x));
     } else if constexpr (std::is_integral_v<T> && sizeof(T) == 1) {
       put_byte(static_cast<std::uint8_t>(x));
     } else if constexpr (std::is_integral_v<T> && std::is_signed_v<T>) {
@@ -130,11 +126,9 @@ class portable_output {
     } else {
       auto version = detail::class_version<T>();
       if constexpr (detail::has_grown<T>()) version = detail::number_at<T>(level_);
-      const bool is_trial = detail::grows_for_trial<T>() && level_ > format_level_first;
-      put_varint(version + (is_trial ? 1 : 0));
+      put_varint(version);
       // Boost's convention: one serialize() for both ways, so it is not const; saving does not change the object.
       const_cast<T&>(x).serialize(*this, version);
-      if (is_trial) put_varint(detail::trial_field);
     }
   }
 
@@ -241,12 +235,9 @@ class portable_input {
       load_variant(x, std::make_index_sequence<detail::alternatives_of<T>>());
     } else {
       constexpr auto known = detail::class_version<T>();
-      auto version = take_varint();
-      const bool is_trial = version == known + 1 && detail::grows_for_trial<T>();
-      if (is_trial) version = known;
+      const auto version = take_varint();
       if (version > known) fail("a record is of a newer version than this program knows");
       if (failure_ == nullptr) x.serialize(*this, static_cast<unsigned>(version));
-      if (is_trial && take_varint() != detail::trial_field) fail("a field that was added for a trial is missing");
     }
   }
 

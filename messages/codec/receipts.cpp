@@ -5,7 +5,7 @@
 namespace kahuna::messages {
 
 kv::receipt_codec receipts() {
-  return {[](const kv::kept_answer& answer) { return encode(answer, kv::format_level_of_receipts); },
+  return {[](const kv::kept_answer& answer) { return encode(answer, format_level_min); },
           [](std::string_view receipt) { return decode<kv::kept_answer>(receipt); }};
 }
 

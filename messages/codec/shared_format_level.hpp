@@ -12,11 +12,18 @@ namespace kahuna {
 // Never falls.
 class shared_format_level {
  public:
-  explicit shared_format_level(format_level level = format_level_first) : level_(level) {}
+  explicit shared_format_level(format_level level = format_level_min, bool is_formed = false)
+      : level_(level), is_formed_(is_formed) {}
 
-  // Unix time; 0: unknown. Set before the node admits a watch.
+  // Whether this node has a partition map that its cluster has stored. Only such a map says since when the cluster exists,
+  // which tells its positions from those of a former cluster. The node serves no request before that.
+  bool is_formed() const { return is_formed_.load(std::memory_order_acquire); }
+  // Unix time; 0: unknown.
   std::uint64_t formed_at_ms() const { return formed_at_ms_.load(std::memory_order_acquire); }
-  void note_formed(std::uint64_t at_ms) { formed_at_ms_.store(at_ms, std::memory_order_release); }
+  void note_formed(std::uint64_t at_ms) {
+    formed_at_ms_.store(at_ms, std::memory_order_release);
+    is_formed_.store(true, std::memory_order_release);
+  }
 
   format_level get() const { return level_.load(std::memory_order_acquire); }
 
@@ -28,10 +35,11 @@ class shared_format_level {
 
  private:
   std::atomic<format_level> level_;
+  std::atomic<bool> is_formed_;
   std::atomic<std::uint64_t> formed_at_ms_{0};
 };
 
 // For data that belongs to no cluster.
-inline const shared_format_level newest_format_level{format_level_max};
+inline const shared_format_level newest_format_level{format_level_max, true};
 
 }  // namespace kahuna

@@ -58,7 +58,7 @@ std::optional<refusal> accepted_login::take_login(const login& asked, const logi
   // Both sides add random bytes, so that neither can replay an old exchange.
   const auto nonce = asked.nonce + security::random_bytes(asked.nonce.size());
   terms_ = security::text_of({user_, nonce, known_.salt, known_.cost, binding_});
-  append_login_frame(answer, frame_kind::challenge, challenge{nonce, known_.salt, known_.cost});
+  answer.append(frame_kind::challenge, challenge{nonce, known_.salt, known_.cost});
   phase_ = phase::challenged;
   return std::nullopt;
 }
@@ -77,7 +77,7 @@ std::optional<refusal> accepted_login::take_proof(const proof& given, const logi
   }
   by.limits.succeeded(user_, address_, by.now);
   since_ms_ = is_old ? user->old_secret_since_ms : user->login_since_ms;
-  append_login_frame(answer, frame_kind::verdict, verdict{security::signature_of(known->server_key, terms_)});
+  answer.append(frame_kind::verdict, verdict{security::signature_of(known->server_key, terms_)});
   phase_ = phase::done;
   return std::nullopt;
 }

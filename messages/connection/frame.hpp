@@ -89,7 +89,6 @@ class frame_reader {
 // Appends a frame to a connection's buffer, encoding straight into it, at the level that the connection has.
 template <class Buffer, class Body>
 void append_frame(Buffer& out, frame_kind kind, const Body& body, format_level level = format_level_max) {
-  KAHUNA_CHECK(level >= level_of(kind), static_cast<int>(kind), level);
   const auto start = out.size();
   out.resize(start + frame_header_bytes);
   out.push_back(static_cast<char>(kind));

@@ -21,13 +21,6 @@
 
 namespace kahuna::messages {
 
-// Older programs log the proper end of a channel as malformed input, and lose frames that are held back while a certificate is
-// renewed: for them the connection just ends.
-inline constexpr format_level format_level_of_farewells = 4;
-
-// Older programs do not know frames in parts.
-inline constexpr format_level format_level_of_parts = 5;
-
 // The state of a stream after a read, for the limits on half received frames.
 struct receive_progress {
   std::size_t bytes = 0;  // of the read
@@ -74,11 +67,10 @@ class framed_stream {
     append_frame(collected_, kind, body, level_);
   }
 
-  // Sends this frame in parts, each added by append_part(). Requires that no other frame is being sent in parts, and a level
-  // with parts.
+  // Sends this frame in parts, each added by append_part(). Requires that no other frame is being sent in parts.
   template <class Body>
   void begin_large(frame_kind kind, std::shared_ptr<const Body> body) {
-    KAHUNA_CHECK(!large_ && level_ >= format_level_of_parts, level_);
+    KAHUNA_CHECK(!large_);
     large_.emplace(kind, std::move(body), level_);
   }
   bool has_large() const { return large_.has_value(); }
@@ -94,7 +86,7 @@ class framed_stream {
     if (large_) large_->begin_again();
   }
 
-  // The level of frames from now on; before the welcome it is the first.
+  // The level of frames from now on; before the welcome it is the lowest.
   void speak(format_level level) { level_ = level; }
   format_level level() const { return level_; }
 
@@ -123,7 +115,7 @@ class framed_stream {
   // Other frames are lost.
   const std::vector<char>& farewell() {
     sealed_.clear();
-    if (channel_ != nullptr && level_ >= format_level_of_farewells) channel_->end(sealed_);
+    if (channel_ != nullptr) channel_->end(sealed_);
     return sealed_;
   }
 
@@ -140,7 +132,7 @@ class framed_stream {
   frame_reader reader_;
   std::shared_ptr<byte_channel> channel_;
   std::optional<error> failure_;  // of the channel
-  format_level level_ = format_level_first;
+  format_level level_ = format_level_min;
   std::vector<char> collected_;
   std::vector<char> sealed_;
   std::optional<large_frame> large_;  // the unsent rest

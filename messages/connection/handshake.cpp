@@ -7,6 +7,9 @@ namespace kahuna::messages {
 
 namespace {
 
+// A node of any release begins with these words when it refuses a newer program.
+constexpr std::string_view no_common_version_words = "no common protocol version: ";
+
 refusal final_refusal(errc code, std::string message) { return {{code, std::move(message)}, true}; }
 
 std::string former_name(const routing::partition_map& map, node_id node) {
@@ -17,14 +20,18 @@ std::string former_name(const routing::partition_map& map, node_id node) {
 
 }  // namespace
 
-std::variant<std::uint16_t, refusal> check_hello(const hello& received, const accepting_node& node) {
+result<std::uint16_t, refusal> check_hello(const hello& received, const accepting_node& node) {
   if (received.magic != hello::magic_value) return final_refusal(errc::invalid_argument, "the hello is not Kahuna's");
   const auto version = std::min(received.version_max, protocol_version_max);
-  if (received.version_min > received.version_max || version < std::max(received.version_min, protocol_version_min))
-    return final_refusal(errc::invalid_argument,
-                         "no common protocol version: this node speaks " + std::to_string(protocol_version_min) + " to " +
-                             std::to_string(protocol_version_max) + ", the other side " +
-                             std::to_string(received.version_min) + " to " + std::to_string(received.version_max));
+  if (received.version_min > received.version_max || received.version_min > protocol_version_max)
+    return final_refusal(errc::invalid_argument, std::string(no_common_version_words) + "this node speaks " +
+                                                     std::to_string(protocol_version_min) + " to " + std::to_string(protocol_version_max) +
+                                                     ", the other side " + std::to_string(received.version_min) + " to " +
+                                                     std::to_string(received.version_max));
+  if (version < protocol_version_min)
+    return final_refusal(errc::invalid_argument, std::string("this ") + (received.role == connection_role::client ? "client" : "program") +
+                                                     " is older than release " + std::string(previous_release) +
+                                                     ", which is the oldest that the cluster serves; upgrade it");
   const bool is_client = received.role == connection_role::client;
   const bool any_cluster = is_client && received.cluster_id == 0;
   if (!any_cluster && received.cluster_id != node.map.cluster_id)
@@ -40,9 +47,6 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
                          "node " + std::to_string(received.node.value) + former_name(node.map, received.node) + std::string(removed_words) +
                              "; its data directory is of no use any more: delete it, and add the node again "
                              "with kahuna-cli, or leave it out");
-  // This founder will meet the older one, and form the cluster as that does (core/replica/beginning.hpp).
-  if (version < node.map.noted_level && node.map.is_formed_as_planned && node.map.version == 1 && node.is_waiting)
-    return refusal{{errc::unavailable, "this node is about to form the cluster with a newer release; retry"}, false};
   if (version < node.map.noted_level)
     return final_refusal(errc::permission_denied, "this cluster writes formats of level " + std::to_string(node.map.noted_level) +
                                                       ", and this program knows those up to " + std::to_string(version) +
@@ -53,11 +57,6 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
   if (received.node == no_node)
     return final_refusal(errc::permission_denied, "node " + std::to_string(received.node.value) + " is no other member of this cluster");
   if (received.zone.size() > zone_bytes_max) return final_refusal(errc::invalid_argument, "a zone's name is longer than 64 bytes");
-  // Older programs are bound only for their own timeout, and do not record it (docs/internals/raft.md).
-  if (received.election_timeout_ms != node.election_timeout_ms && node.map.level < 8)
-    return final_refusal(errc::permission_denied, "--election-timeout is " + std::to_string(node.election_timeout_ms) + "ms here and " +
-                                                      std::to_string(received.election_timeout_ms) +
-                                                      "ms there; give all nodes the same value until the cluster is formed and upgraded");
   if (received.incarnation == 0) return final_refusal(errc::invalid_argument, "a node's incarnation is missing from its hello");
   return version;
 }
@@ -78,10 +77,20 @@ bool is_about_the_refused(std::string_view reason) {
   return reason.find(removed_words) != std::string_view::npos || reason.find(known_otherwise_words) != std::string_view::npos;
 }
 
+bool is_by_outdated_node(const refusal& said) { return said.reason.message.starts_with(no_common_version_words); }
+
+error explained(const refusal& said) {
+  if (!is_by_outdated_node(said)) return said.reason;
+  return {said.reason.code, "the node runs a release older than " + std::string(previous_release) +
+                                ", to which this program does not speak; upgrade the nodes first"};
+}
+
 std::optional<std::string> check_welcome(const welcome& received) {
   if (received.version < protocol_version_min || received.version > protocol_version_max)
     return "speaks version " + std::to_string(received.version) + " of the protocol, which was not offered";
   if (!routing::is_well_formed(received.map)) return "sent an invalid partition map";
+  if (routing::is_outdated(received.map))
+    return "its cluster has not finished the upgrade to " + std::string(previous_release) + "; upgrade or remove the members that run older releases";
   if (routing::find_member(received.map, received.node) == nullptr) return "is not in the partition map that it sent";
   if (!routing::is_well_formed(received.known)) return "sent an invalid list of members";
   return std::nullopt;

@@ -17,14 +17,14 @@ login_exchange::login_exchange(std::shared_ptr<const security::login_secret> who
 
 bool login_exchange::say(framed_stream& to) {
   if (phase_ == phase::beginning) {
-    append_login_frame(to, frame_kind::login, login{who_->user(), nonce_});
+    to.append(frame_kind::login, login{who_->user(), nonce_});
     phase_ = phase::asked;
     return true;
   }
   const auto* keys = phase_ == phase::stretching ? password_->keys() : nullptr;
   if (keys == nullptr) return false;
   // Without keys this sends an empty proof, which the node refuses.
-  append_login_frame(to, frame_kind::proof, proof{*keys ? security::proof_of(**keys, terms_) : std::string()});
+  to.append(frame_kind::proof, proof{*keys ? security::proof_of(**keys, terms_) : std::string()});
   phase_ = phase::proven;
   return true;
 }

@@ -24,15 +24,6 @@ inline constexpr std::string_view failed_login_words = "the login failed";
 // Length of the client's nonce. Nodes refuse shorter ones.
 inline constexpr std::size_t login_nonce_bytes = 18;
 
-// Frames before the welcome have the first format level. Those of a login have their own, since all programs with TLS know
-// them.
-template <class Body>
-void append_login_frame(framed_stream& to, frame_kind kind, const Body& body) {
-  to.speak(level_of(kind));
-  to.append(kind, body);
-  to.speak(format_level_first);
-}
-
 class login_exchange {
  public:
   // `binding`: of the connection (security::tls_channel::binding).

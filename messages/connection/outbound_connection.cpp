@@ -176,7 +176,7 @@ void outbound_connection::greet() {
   is_probe_ = said.is_probe;
   is_let_in_ = false;
   welcomed_.reset();
-  if (settings_.act_for && (tls_ != nullptr || passed_number_ != 0)) append_login_frame(*stream_, frame_kind::act_for, *settings_.act_for);
+  if (settings_.act_for && (tls_ != nullptr || passed_number_ != 0)) stream_->append(frame_kind::act_for, *settings_.act_for);
   send(frame_kind::hello, said);
   flush();
 }
@@ -253,7 +253,7 @@ std::optional<std::string> outbound_connection::take_frame(const frame& received
     if (received.kind == frame_kind::refusal) {
       const auto said = decode<refusal>(received.body);
       if (!said) return said.error().message;
-      lose(said->reason, said->is_final);
+      lose(explained(*said), said->is_final);
       return std::nullopt;
     }
     if (received.kind == frame_kind::introduction) {
@@ -297,7 +297,7 @@ void outbound_connection::meet(const std::vector<routing::acquaintance>& told) {
     return;
   }
   // The other node may not have this one in its map, and would then never hear that it is contradicted.
-  if (!is_let_in_ && !is_probe_ && welcomed_->version >= level_of(frame_kind::introduction)) {
+  if (!is_let_in_ && !is_probe_) {
     stream_->speak(welcomed_->version);
     send(frame_kind::introduction, introduction{events_.known()});
     flush();
@@ -316,10 +316,10 @@ bool outbound_connection::take_noted(const dial_check& attempt) {
 }
 
 // Both sides agree on the members as far as this one knows, and what it has learned is on disk. The other side has to find the
-// same before anything is opened; one of an older level does not ask.
+// same before anything is opened.
 void outbound_connection::continue_handshake() {
   const bool is_other = settings_.expected != no_node && welcomed_->node != settings_.expected;
-  if (is_let_in_ || is_probe_ || is_other || welcomed_->version < level_of(frame_kind::introduction)) {
+  if (is_let_in_ || is_probe_ || is_other) {
     const auto said = std::move(*std::exchange(welcomed_, std::nullopt));
     return open_to(said);
   }

@@ -138,8 +138,7 @@ class outbound_connection {
   void send_requests(client_requests batch);
 
   // Whether the other side puts frames together that come in parts. Requires is_open().
-  bool knows_parts() const { return level() >= format_level_of_parts; }
-  // Sends a large frame in parts, between which others pass. Requires knows_parts(), and that no other one is being sent.
+  // Sends a large frame in parts, between which others pass. Requires that no other one is being sent.
   template <class Body>
   void send_in_parts(frame_kind kind, Body body) {
     stream_->begin_large(kind, std::make_shared<const Body>(std::move(body)));

@@ -109,8 +109,7 @@ struct credentials::contents {
     SSL_CTX_clear_mode(context, SSL_MODE_AUTO_RETRY);
     // A node may have thousands of idle connections, which need no buffers. A client has few, and keeps them.
     if (method == TLS_server_method()) SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
-    // Connections last for days, and a resumed one would not show its certificate. Programs of format level 4 even close a
-    // connection that sends a ticket. SSL_OP_NO_TICKET is not an alternative: sessions accumulate under it (CVE-2024-2511).
+    // Connections last for days, and a resumed one would not show its certificate.
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_max_cert_list(context, handshake_certificates_bytes_max);

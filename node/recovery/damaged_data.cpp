@@ -75,7 +75,7 @@ std::string note_damage(const config::node_options& options, const std::string& 
   return failure ? failure->message : "";
 }
 
-std::optional<std::variant<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
+std::optional<result<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
                                                                        const std::optional<persistence::identity>& found,
                                                                        const credentials_choice& choice, event_log& events) {
   const auto& directory = options.data_dir;

@@ -9,7 +9,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "config/node_options.hpp"
@@ -30,7 +29,7 @@ std::set<node_id> ready_nodes(const std::vector<messages::node_condition>& condi
 std::string note_damage(const config::node_options& options, const std::string& damage, std::uint64_t found_ms);
 
 // For a start that has found this identity, or none. nullopt: nothing is noted, or the cluster needs the data.
-std::optional<std::variant<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
+std::optional<result<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
                                                                        const std::optional<persistence::identity>& found,
                                                                        const credentials_choice& choice, event_log& events);
 

@@ -118,8 +118,8 @@ std::optional<start_failure> tell_damage(const stopped_node& node) {
 std::optional<start_failure> rescue(const std::string& data_dir, int output) {
   if (::isatty(output) == 1) return start_failure{2, "--rescue writes binary data; redirect it to a file: > n1.rescue"};
   const auto opened = stopped_node::open(data_dir);
-  if (const auto* failure = std::get_if<start_failure>(&opened)) return *failure;
-  const auto& node = *std::get<std::unique_ptr<stopped_node>>(opened);
+  if (!opened) return opened.error();
+  const auto& node = *opened.value();
   const auto failed = [](const error& e) { return start_failure{e.code == errc::data_corrupted ? 4 : 1, e.message}; };
   auto of_etcd = node.read_etcd();
   if (!of_etcd) return failed(of_etcd.error());

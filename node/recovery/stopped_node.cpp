@@ -66,22 +66,22 @@ class key_pages {
 
 }  // namespace
 
-std::variant<std::unique_ptr<stopped_node>, start_failure> stopped_node::open(const std::string& data_dir) {
+result<std::unique_ptr<stopped_node>, start_failure> stopped_node::open(const std::string& data_dir) {
   auto found = persistence::data_directory::inspect(data_dir);
-  if (const auto* failure = std::get_if<open_failure>(&found)) return failure_of(*failure);
-  auto& identity = std::get<std::optional<persistence::identity>>(found);
+  if (!found) return failure_of(found.error());
+  auto& identity = found.value();
   if (!identity) return start_failure{2, data_dir + ": has no data of a node; give the node's --data-dir"};
   auto copy = persistence::directory_copy::make(data_dir);
-  if (const auto* failure = std::get_if<open_failure>(&copy)) return failure_of(*failure);
+  if (!copy) return failure_of(copy.error());
 
   std::unique_ptr<stopped_node> opened(
-      new stopped_node(std::move(std::get<std::unique_ptr<persistence::directory_copy>>(copy)), std::move(*identity)));
+      new stopped_node(std::move(copy.value()), std::move(*identity)));
   auto access = persistence::data_directory::inspect_access(opened->copy_->path());
-  if (const auto* failure = std::get_if<open_failure>(&access)) return failure_of(*failure);
-  opened->access_ = std::move(std::get<access::access_record>(access));
+  if (!access) return failure_of(access.error());
+  opened->access_ = std::move(access.value());
   auto directory = persistence::data_directory::open(opened->copy_->path(), opened->identity_, die);
-  if (const auto* failure = std::get_if<open_failure>(&directory)) return failure_of(*failure);
-  opened->directory_ = std::move(std::get<std::unique_ptr<persistence::data_directory>>(directory));
+  if (!directory) return failure_of(directory.error());
+  opened->directory_ = std::move(directory.value());
   if (auto failure = opened->open_partitions()) return std::move(*failure);
   return opened;
 }

@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "core/access/access_record.hpp"
@@ -35,7 +34,7 @@ class stopped_node {
     kv::stored_transactions transactions;  // prepared but not resolved, and decided
   };
 
-  static std::variant<std::unique_ptr<stopped_node>, start_failure> open(const std::string& data_dir);
+  static result<std::unique_ptr<stopped_node>, start_failure> open(const std::string& data_dir);
 
   node_id id() const { return identity_.node; }
   const routing::partition_map& map() const { return identity_.newest; }

@@ -25,18 +25,18 @@ std::string_view followed_way() {
 
 void restart_to_form_like(const routing::partition_map& other) {
   begin_anew(std::string(variable) + '=' + (other.is_formed_as_planned ? as_planned : "own") +
-             (other.version > 1 ? as_cluster : ""));
+             (routing::is_formed(other) ? as_cluster : ""));
 }
 
 bool has_followed_a_cluster() { return followed_way().ends_with(as_cluster); }
 
 std::optional<persistence::open_failure> form_as_restarted(const std::string& data_dir, persistence::identity& found,
                                                            persistence::fatal_handler fatal) {
-  if (followed_way().empty() || !found.is_founder || found.newest.version != 1) return std::nullopt;
+  if (followed_way().empty() || !found.is_founder || routing::is_formed(found.newest)) return std::nullopt;
   auto first = followed_way().starts_with(as_planned) ? replica::formed_as_planned(found.map) : found.map;
   auto is_changed = persistence::data_directory::form_anew(data_dir, found, first, std::move(fatal));
-  if (auto* wrong = std::get_if<persistence::open_failure>(&is_changed)) return std::move(*wrong);
-  if (std::get<bool>(is_changed)) found.newest = std::move(first);
+  if (!is_changed) return is_changed.error();
+  if (is_changed.value()) found.newest = std::move(first);
   return std::nullopt;
 }
 

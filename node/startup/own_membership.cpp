@@ -32,7 +32,7 @@ std::string said_address(const config::node_options& options, const routing::par
   return is_alone && !is_everywhere && !is_name ? options.listen.text() : "";
 }
 
-std::variant<membership, start_failure> membership_of(const config::node_options& options, const persistence::identity& found) {
+result<membership, start_failure> membership_of(const config::node_options& options, const persistence::identity& found) {
   const auto& map = found.newest;
   const auto* self = routing::find_member(map, found.node);
   if (self == nullptr)
@@ -84,7 +84,7 @@ membership membership_of(const admission& answer) {
   return joining;
 }
 
-std::variant<membership, start_failure> join_cluster(const config::node_options& options, const credentials_choice& choice) {
+result<membership, start_failure> join_cluster(const config::node_options& options, const credentials_choice& choice) {
   std::vector<std::string> members;
   if (options.join) members.push_back(options.join->text());
   if (!options.join)

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "config/node_options.hpp"
@@ -33,13 +32,13 @@ std::string said_address(const config::node_options& options, const routing::par
                          const routing::partition_map& map, const routing::member& self);
 
 // The data directory takes precedence; the options must not contradict it.
-std::variant<membership, start_failure> membership_of(const config::node_options& options, const persistence::identity& found);
+result<membership, start_failure> membership_of(const config::node_options& options, const persistence::identity& found);
 
 membership found_cluster(const config::node_options& options);
 
 // Of a node that was admitted.
 membership membership_of(const admission& answer);
 
-std::variant<membership, start_failure> join_cluster(const config::node_options& options, const credentials_choice& choice);
+result<membership, start_failure> join_cluster(const config::node_options& options, const credentials_choice& choice);
 
 }  // namespace kahuna::node

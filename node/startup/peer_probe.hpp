@@ -1,5 +1,5 @@
-// Asks the other members, before anything is written, whether they would have this node with the data that it is about
-// to make: a member that comes back with an empty directory has forgotten its votes.
+// Asks the other members before anything is written. A member that comes back with an empty directory has forgotten its votes,
+// and one with a directory of an earlier release must not migrate it while that release still serves.
 #pragma once
 
 #include <optional>
@@ -7,6 +7,7 @@
 
 #include "core/routing/partition_map.hpp"
 #include "node/startup/credentials_choice.hpp"
+#include "persistence/data_directory.hpp"
 
 namespace kahuna::node {
 
@@ -15,5 +16,9 @@ namespace kahuna::node {
 std::optional<std::string> ask_members_for_refusal(const routing::partition_map& map, node_id self, std::uint64_t incarnation,
                                                    std::uint32_t election_timeout_ms,
                                                    const credentials_choice& choice = {});
+
+// Returns why the node may not store this lifted identity: a member runs a cluster that is outdated. Blocks likewise.
+std::optional<std::string> why_not_to_lift(const persistence::identity& found, std::uint32_t election_timeout_ms,
+                                           const credentials_choice& choice);
 
 }  // namespace kahuna::node

@@ -226,7 +226,7 @@ json::value fields_of(const kv::etcd_record& record) {
 
 json::value fields_of(const access::access_record& record) {
   json::value line;
-  line["access_base64"] = json::to_base64(messages::encode(record, access::level_needed_by(record)));
+  line["access_base64"] = json::to_base64(messages::encode(record, format_level_min));
   return line;
 }
 

@@ -5,6 +5,7 @@
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "persistence/migration/lift.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {
@@ -47,6 +48,7 @@ std::optional<error> present_index::open(const std::string& prefix, timestamp ap
   if (!found) return damaged_index(found.error().message);
   progress_ = std::move(*found);
   if (!progress_) return std::nullopt;
+  lift(*progress_);
   if (building_after() != nullptr) KAHUNA_SOMETIMES("index.found_half_built");
   if (building_after() != nullptr && KAHUNA_PLANTED("index.half_built_taken_for_whole"))
     progress_->built_upto = progress_->filled_upto = std::nullopt;
@@ -57,19 +59,15 @@ std::optional<error> present_index::open(const std::string& prefix, timestamp ap
 
 void present_index::store_progress(timestamp applied) {
   progress_->applied = std::max(progress_->applied, applied);
-  unwritten_.put(family::index, progress_key_, encode_record(progress_key_, *progress_, level()));
+  unwritten_.put(family::index, progress_key_, encode_record(progress_key_, *progress_));
 }
 
 void present_index::checkpoint(timestamp applied) {
   if (has_begun()) store_progress(applied);
 }
 
-format_level present_index::level() const {
-  return is_full() ? format_level_of_full_index : has_begun() ? format_level_of_index : format_level_first;
-}
-
 index_reach present_index::reach_of(std::string_view key) const {
-  if (!is_full()) return has_begun() ? index_reach::present : index_reach::none;
+  if (!has_begun()) return index_reach::none;
   return progress_->filled_upto && key > *progress_->filled_upto ? index_reach::some : index_reach::all;
 }
 
@@ -83,25 +81,16 @@ bool present_index::covers(timestamp visible, std::uint64_t live_at_ms) const {
 
 // --- building -----------------------------------------------------------------------------------------------------
 
-void present_index::begin(format_level raised, timestamp applied, bool is_empty) {
-  KAHUNA_CHECK(raised > level() && raised >= format_level_of_index && changes_.has_begun(), raised, level());
+void present_index::begin(timestamp applied, bool is_empty) {
+  KAHUNA_CHECK(!has_begun() && changes_.has_begun());
   const auto start = is_empty ? std::nullopt : std::optional<std::string>("");
-  if (!has_begun()) {
-    progress_ = index_progress{.built_upto = start, .expiry_stamp = applied};
-    forgotten_upto_ = applied;
-  }
-  if (raised >= format_level_of_full_index) {
-    progress_->is_full = true;
-    progress_->filled_upto = start;
-    if (is_empty) progress_->built_upto.reset();
-  }
+  progress_ = index_progress{.built_upto = start, .expiry_stamp = applied, .is_full = true, .filled_upto = start};
+  forgotten_upto_ = applied;
   store_progress(applied);
 }
 
 const std::string* present_index::building_after() const {
-  if (!has_begun()) return nullptr;
-  const auto& upto = is_full() ? progress_->filled_upto : progress_->built_upto;
-  return upto ? &*upto : nullptr;
+  return has_begun() && progress_->filled_upto ? &*progress_->filled_upto : nullptr;
 }
 
 // The progress is stored in one batch with the rows, so a crash loses both or neither.
@@ -114,7 +103,7 @@ void present_index::add_built(const std::vector<std::pair<std::string, index_row
     built_upto = upto;
     forgotten_upto_ = std::max(forgotten_upto_, absent_by);
   }
-  if (is_full()) progress_->filled_upto = std::move(upto);
+  progress_->filled_upto = std::move(upto);
   store_progress(applied);
 }
 
@@ -122,7 +111,6 @@ void present_index::add_built(const std::vector<std::pair<std::string, index_row
 
 // The key's other row stays, because erasing it would double the rows that a set writes.
 void present_index::put_present(std::string_view key, index_row row) {
-  if (!is_full()) row.version.value = {};
   const auto stored = row_key(prefix_, presence::present, key);
   unwritten_.put(family::index, stored, encode_index_row(stored, row), mark_of(key));
   if (!KAHUNA_PLANTED("index.row_in_an_erased_run_missed")) erased_.note_written(stored);
@@ -133,7 +121,7 @@ void present_index::put_present(std::string_view key, index_row row) {
 }
 
 void present_index::put_absent(std::string_view key, index_row row) {
-  if (!is_full() || (!row.version.is_tombstone && KAHUNA_PLANTED("index.expired_key_loses_its_revision"))) return;
+  if (!row.version.is_tombstone && KAHUNA_PLANTED("index.expired_key_loses_its_revision")) return;
   row.version.value = {};
   const auto stored = row_key(prefix_, presence::absent, key);
   unwritten_.put(family::index, stored, encode_index_row(stored, row), mark_of(key));
@@ -174,7 +162,7 @@ void present_index::note_removed(std::span<const kv::removal> removals, bool has
   }
   for (const auto key : gone) {
     unwritten_.erase(family::index, row_key(prefix_, presence::present, key), mark_of(key));
-    if (is_full()) unwritten_.erase(family::index, row_key(prefix_, presence::absent, key), mark_of(key));
+    unwritten_.erase(family::index, row_key(prefix_, presence::absent, key), mark_of(key));
   }
 }
 

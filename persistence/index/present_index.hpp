@@ -8,7 +8,7 @@
 //   1. a key's 'K' row, or else its 'A' row, describes its newest version. A 'K' row is no tombstone.
 //   2. a key up to `built_upto` that has no 'K' row is absent as of the applied stamp.
 //   3. a key without a 'K' row that a view after `forgotten_upto_` may still see is in `departed_`.
-//   4. if the index is `full`, a key up to `filled_upto` that has neither row has no version.
+//   4. a key up to `filled_upto` that has neither row has no version.
 //
 // A write replaces its key's rows without reading them, so a repeated entry does no harm. The rows of expired keys become 'A'
 // rows in the order of the list of changes. Each replica does this and the building at its own pace, and a snapshot carries
@@ -31,7 +31,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/format_level.hpp"
 #include "messages/codec/growth.hpp"
 #include "persistence/change_list.hpp"
 #include "persistence/index/erased_runs.hpp"
@@ -39,10 +38,6 @@
 #include "persistence/write_behind.hpp"
 
 namespace kahuna::persistence {
-
-inline constexpr format_level format_level_of_index = 8;
-// From this level on, the index also has small values and the rows of absent keys.
-inline constexpr format_level format_level_of_full_index = 9;
 
 struct index_limits {
   std::size_t slice_keys = 2'048;              // that one step adds while the index is built, or checks for expiry
@@ -63,8 +58,8 @@ struct index_progress {
   timestamp expiry_stamp{};
   std::string expiry_key{};
   timestamp applied{};  // when this was stored
-  bool is_full = false;
-  std::optional<std::string> filled_upto{};  // if it is full; nullopt: all keys
+  bool is_full = false;                      // stored as false only at format level 8 (migration/lift.hpp)
+  std::optional<std::string> filled_upto{};  // nullopt: all keys
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -76,7 +71,7 @@ struct index_progress {
 // Which rows a key may have, and what it means if it has none.
 enum class index_reach : std::uint8_t {
   none,     // the index has not begun
-  present,  // only a present key may have a row
+  present,  // only the row of a present key is wanted
   some,     // an absent key may have one too
   all,      // a key without a row has no version
 };
@@ -114,14 +109,12 @@ class present_index {
   // Opens the index under this prefix as of a checkpoint with this applied stamp. Error: data_corrupted.
   std::optional<error> open(const std::string& prefix, timestamp applied);
   index_reach reach_of(std::string_view key) const;
-  // The level that the cluster must have reached, even if this node has not heard of it.
-  format_level level() const;
 
   // --- building
   bool has_begun() const { return progress_.has_value(); }
   const std::optional<index_progress>& progress() const { return progress_; }
-  // Begins what this higher level adds. Requires that the list of changes has begun. `is_empty`: the partition has no versions.
-  void begin(format_level raised, timestamp applied, bool is_empty);
+  // Requires that the list of changes has begun, and the index has not. `is_empty`: the partition has no versions.
+  void begin(timestamp applied, bool is_empty);
   // The key after which the build goes on; nullptr: it has not begun, or is done.
   const std::string* building_after() const;
   // Adds the newest versions of the next keys. Requires that the list of changes has their expiries.
@@ -161,7 +154,6 @@ class present_index {
     timestamp absent_from;
   };
 
-  bool is_full() const { return has_begun() && progress_->is_full; }
   // Both leave out the value.
   result<std::optional<index_row>> find(std::string_view key, index_reach reach) const;
   result<std::optional<index_row>> find_present(std::string_view key) const { return find(key, index_reach::present); }
@@ -221,7 +213,3 @@ class present_index::reader {
 }  // namespace kahuna::persistence
 
 BOOST_CLASS_VERSION(kahuna::persistence::index_progress, 1)
-
-template <>
-inline constexpr std::array<kahuna::messages::growth, 2> kahuna::messages::growths_of<kahuna::persistence::index_progress>{
-    {{1, 0}, {9, 1}}};

@@ -8,7 +8,6 @@
 #include <atomic>
 #include <chrono>
 #include <mutex>
-#include <shared_mutex>
 #include <utility>
 #include <vector>
 
@@ -26,8 +25,10 @@
 #include "persistence/steady_now.hpp"
 #include "persistence/rocksdb/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
+#include "persistence/migration/lift.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
+#include "persistence/rocksdb/dropped_errors.hpp"
 #include "persistence/rocksdb/family_options.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/manifest_files.hpp"
@@ -116,93 +117,55 @@ class compaction_listener final : public rocksdb::EventListener {
   std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
 };
 
-// The column families that there are, and those that are made when something is first written there. Thread safe.
+// The column families of a store, in the order of `family`.
 class family_handles {
  public:
-  // `found`: in the order of `family`; nullptr where it is not there yet.
-  family_handles(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& found, const rocksdb_settings& settings,
-                 std::shared_ptr<erased_rows> erased)
-      : db_(db), settings_(settings), erased_rows_(std::move(erased)) {
-    for (std::size_t i = 0; i < found.size(); ++i) handles_[i] = found[i];
-  }
+  family_handles(rocksdb::DB& db, std::vector<rocksdb::ColumnFamilyHandle*> handles) : db_(db), handles_(std::move(handles)) {}
 
-  // nullptr: nothing was ever written there.
-  rocksdb::ColumnFamilyHandle* find(family f) const { return handles_[static_cast<std::size_t>(f)].load(std::memory_order_acquire); }
-
-  std::vector<rocksdb::ColumnFamilyHandle*> all() const {
-    std::vector<rocksdb::ColumnFamilyHandle*> there;
-    for (const auto& handle : handles_)
-      if (auto* known = handle.load(std::memory_order_acquire)) there.push_back(known);
-    return there;
-  }
-
-  rocksdb::Status find_or_make(family f, rocksdb::ColumnFamilyHandle*& found);
-
-  // Of all that are there. None is made meanwhile: what is written there at once would be missing beside what stands for it. So who makes
-  // one, once in a directory's life, waits for a flush.
-  rocksdb::Status flush(const rocksdb::FlushOptions& options) {
-    const std::shared_lock guard(making_);
-    return db_.Flush(options, all());
-  }
+  rocksdb::ColumnFamilyHandle* find(family f) const { return handles_.at(static_cast<std::size_t>(f)); }
+  const std::vector<rocksdb::ColumnFamilyHandle*>& all() const { return handles_; }
+  rocksdb::Status flush(const rocksdb::FlushOptions& options) const { return db_.Flush(options, handles_); }
 
  private:
   rocksdb::DB& db_;
-  const rocksdb_settings& settings_;
-  const std::shared_ptr<erased_rows> erased_rows_;
-  std::array<std::atomic<rocksdb::ColumnFamilyHandle*>, family_count> handles_{};
-  std::shared_mutex making_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> handles_;
 };
 
 class rocksdb_batch final : public store_batch {
  public:
-  rocksdb_batch(family_handles& families, const rocksdb_settings& settings) : families_(families), settings_(settings) {}
+  rocksdb_batch(const family_handles& families, const rocksdb_settings& settings) : families_(families), settings_(settings) {}
 
   void reserve(std::size_t bytes) override {
     if (batch_.Count() == 0) batch_ = rocksdb::WriteBatch(bytes);
   }
-  void put(family f, std::string_view key, std::string_view value) override {
-    auto* place = families_.find(f);
-    if (place == nullptr) {
-      const disk_calls::call waiting(settings_.calls, disk_calls::kind::thorough);
-      if (auto status = families_.find_or_make(f, place); !status.ok()) {
-        failure_ = std::move(status);
-        return;
-      }
-    }
-    batch_.Put(place, slice(key), slice(value));
-  }
+  void put(family f, std::string_view key, std::string_view value) override { batch_.Put(families_.find(f), slice(key), slice(value)); }
   void erase(family f, std::string_view key) override {
-    auto* place = families_.find(f);
-    if (place == nullptr) return;
-    batch_.Delete(place, slice(key));
+    batch_.Delete(families_.find(f), slice(key));
     ++(f == family::index ? erased_rows_ : erased_);
   }
   void erase_range(family f, std::string_view from, std::string_view to) override {
     KAHUNA_CHECK(!settings_.nearby || !settings_.nearby->concern(from.size()), from.size());
-    if (auto* place = families_.find(f)) batch_.DeleteRange(place, slice(from), slice(to));
+    batch_.DeleteRange(families_.find(f), slice(from), slice(to));
   }
 
   rocksdb::WriteBatch& batch() { return batch_; }
   std::size_t erased() const { return erased_; }
   // Of the index; they are not among the others.
   std::size_t erased_rows() const { return erased_rows_; }
-  // A family could not be made, so the batch is not whole.
-  const rocksdb::Status& failure() const { return failure_; }
 
  private:
-  family_handles& families_;
+  const family_handles& families_;
   const rocksdb_settings& settings_;
   rocksdb::WriteBatch batch_;
   std::size_t erased_ = 0;
   std::size_t erased_rows_ = 0;
-  rocksdb::Status failure_;
 };
 
 class rocksdb_store final : public ordered_store {
  public:
   rocksdb_store(std::unique_ptr<rocksdb::Env> environment, std::unique_ptr<rocksdb::DB> db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
                 rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions, std::shared_ptr<erased_rows> erased)
-      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_, erased),
+      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families),
         own_compactions_(std::move(own_compactions)), erased_rows_(std::move(erased)) {}
 
   ~rocksdb_store() override {
@@ -222,7 +185,6 @@ class rocksdb_store final : public ordered_store {
     options.sync = s == sync::yes;
     options.disableWAL = settings_.kept == journal::none;
     auto& changes = static_cast<rocksdb_batch&>(batch);
-    if (!changes.failure().ok()) return error_of(changes.failure(), settings_.path);
     const disk_calls::call waiting(settings_.calls, options.disableWAL ? disk_calls::kind::buffered : disk_calls::kind::brief);
     const auto began = s == sync::yes ? std::chrono::steady_clock::now() : std::chrono::steady_clock::time_point();
     const auto status = db_->Write(options, &changes.batch());
@@ -241,7 +203,6 @@ class rocksdb_store final : public ordered_store {
 
   result<std::optional<std::string>> get(family f, std::string_view key) const override {
     auto* const place = families_.find(f);
-    if (place == nullptr) return std::optional<std::string>();
     std::string value;
     const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
     const table_call call;
@@ -304,7 +265,7 @@ class rocksdb_store final : public ordered_store {
     auto* const main = families_.find(family::main);
     auto* const index = families_.find(family::index);
     const auto found = files_of(main);
-    const auto rows = index != nullptr ? files_of(index) : rocksdb::ColumnFamilyMetaData();
+    const auto rows = files_of(index);
     for (auto& part : due) {
       if (!failure) failure = merge(main, compaction_plan(found, part.range));
       // The index has had copies of the erased values.
@@ -374,7 +335,6 @@ class rocksdb_store final : public ordered_store {
     for (const auto f : {family::main, family::index}) {
       auto* const place = families_.find(f);
       std::uint64_t full = 0;
-      if (place == nullptr) continue;
       db_->GetIntProperty(place, rocksdb::DB::Properties::kNumImmutableMemTable, &full);
       memtables = std::max(memtables, full);
       // Waiting does not help files that there is no room to merge.
@@ -432,8 +392,9 @@ class rocksdb_store final : public ordered_store {
       const rocksdb::Slice bound(end);
       options.iterate_upper_bound = &bound;
       const std::unique_ptr<rocksdb::Iterator> present(db_->NewIterator(options, family));
+      const dropped_errors dropped;
       present->Seek(file.smallestkey);
-      if (!present->Valid() && present->status().ok() && !file.being_compacted) erased.push_back(file.name);
+      if (!present->Valid() && present->status().ok() && !dropped.has_any() && !file.being_compacted) erased.push_back(file.name);
     }
     // An older view may still read these files, and so may a start after a crash unless the erasure is on disk.
     if (erased.empty() || is_set(rocksdb::DB::Properties::kNumSnapshots)) return false;
@@ -467,7 +428,7 @@ class rocksdb_store final : public ordered_store {
   std::unique_ptr<rocksdb::Env> environment_;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb_settings settings_;
-  mutable family_handles families_;
+  const family_handles families_;
   std::shared_ptr<const compaction_listener> own_compactions_;
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
@@ -523,16 +484,6 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   return options;
 }
 
-rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHandle*& found) {
-  const std::unique_lock guard(making_);
-  found = find(f);
-  if (found != nullptr) return rocksdb::Status::OK();
-  const auto place = static_cast<std::size_t>(f);
-  auto status = db_.CreateColumnFamily(family_options(settings_, f, erased_rows_), family_names[place], &found);
-  if (status.ok()) handles_[place].store(found, std::memory_order_release);
-  return status;
-}
-
 }  // namespace
 
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
@@ -564,18 +515,17 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   const auto files = settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default();
   auto environment = rocksdb::NewCompositeEnv(manifest_file_system(table_file_system(files, unreadable), manifest_failed));
   options.env = environment.get();
-  std::vector<std::size_t> families{0};
-  if (settings.kept == journal::none) {
+  const std::size_t families = settings.kept == journal::none ? family_count : 1;
+  if (families > 1) {
     // If the list is missing or damaged, opening says so. If it was only not read, opening would find unknown families, which is damage.
     std::vector<std::string> there;
     const auto listed = rocksdb::DB::ListColumnFamilies(options, settings.path, &there);
     if (listed.IsIOError() && !is_missing_file(listed)) return error_of(listed, settings.path);
-    for (std::size_t i = 1; i < family_names.size(); ++i)
-      if (i < families_from_the_beginning || std::ranges::find(there, family_names[i]) != there.end()) families.push_back(i);
+    options.create_missing_column_families |= there.size() >= families_of_first_release;
   }
   const auto erased = std::make_shared<erased_rows>();
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings, static_cast<family>(i), erased));
+  for (std::size_t i = 0; i < families; ++i) descriptors.emplace_back(family_names[i], family_options(settings, static_cast<family>(i), erased));
   std::vector<rocksdb::ColumnFamilyHandle*> opened;
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(options, settings.path, descriptors, &opened, &db);
@@ -585,10 +535,8 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
     return error_of(status, settings.path);
   }
   *is_open = true;
-  std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
-  for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(
-      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions, erased));
+      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), opened, settings, own_compactions, erased));
 }
 
 }  // namespace kahuna::persistence

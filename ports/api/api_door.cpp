@@ -98,9 +98,8 @@ void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match
   const auto name = call->asked().asks_for.find("name");
   if (name && !match.rest.empty())
     return refuse(*call, {errc::invalid_argument, "name: the path has a name already; give only one of them"});
-  const auto level = settings_.level ? settings_.level() : format_level_first;
   match.found->serve(
-      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context(), level));
+      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context()));
 }
 
 void api_door::tell_places(exchange& call) const {

@@ -80,11 +80,10 @@ result<request_identity> identity_in(std::string_view field) {
 }
 
 call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
-           std::shared_ptr<common::call_context> context, format_level level)
+           std::shared_ptr<common::call_context> context)
     : cluster_call(std::move(by), std::move(context)),
       with_(std::move(with)),
       rest_(std::move(rest)),
-      level_(level),
       timeout_(time("timeout", usual_timeout)),
       cluster_(by_->cluster.borrow(timeout_)) {
   if (timeout_.count() < 1 || timeout_ > longest_timeout) wrong(invalid("timeout: expected 1ms to 60s"));

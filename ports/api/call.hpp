@@ -19,7 +19,6 @@
 #include "client/client.hpp"
 #include "client/internal/answers.hpp"
 #include "core/api/operation.hpp"
-#include "core/base/format_level.hpp"
 #include "messages/json/bytes.hpp"
 #include "ports/common/cluster_call.hpp"
 #include "ports/common/protocol_forms.hpp"
@@ -54,9 +53,9 @@ struct moment {
 
 class call final : public common::cluster_call, public std::enable_shared_from_this<call> {
  public:
-  // `rest`: the part of the path after the route's fixed part. `level`: the cluster has at least this format level.
+  // `rest`: the part of the path after the route's fixed part.
   call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
-       std::shared_ptr<common::call_context> context, format_level level);
+       std::shared_ptr<common::call_context> context);
 
   const request& asked() const { return with_->asked(); }
   exchange& with() { return *with_; }
@@ -98,8 +97,6 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   // All its calls have the request's timeout, so no path has to pass that on.
   client::client& cluster() override { return cluster_; }
   std::chrono::milliseconds timeout() const { return timeout_; }
-  // The cluster has at least this format level.
-  format_level level() const { return level_; }
   // `then` gets the answer; errors go to the caller.
   template <class Request, class Then>
   void ask(Request request, Then then) {
@@ -135,7 +132,6 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
 
   std::shared_ptr<exchange> with_;
   const std::string rest_;
-  const format_level level_;
   std::optional<request_identity> identity_;
   std::optional<error> wrong_;
   const std::chrono::milliseconds timeout_;  // after wrong_, which reading it may set

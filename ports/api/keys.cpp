@@ -67,7 +67,7 @@ void put_conditions(call& call, Request& request) {
 
 void serve_extension(const call_pointer& call) {
   kv::extend_request extend{.key = call->rest(), .space = call->space()};
-  extend.expires_ms = call->time("ex").count();
+  extend.expires = call->time("ex");
   put_conditions(*call, extend);
   if (call->is_refused()) return;
   call->ask(std::move(extend), [call](const kv::extend_response& answer) { answer_write(*call, answer); });
@@ -136,7 +136,7 @@ void serve_put(const call_pointer& call) {
   set.if_present = conditions->if_present;
   set.if_revision = conditions->if_revision;
   if (call->has("cmp")) set.if_value = call->text("cmp");
-  set.expires_ms = call->time("ex").count();
+  set.expires = call->time("ex");
   std::optional<kv::session_reference> session;
   if (call->has("session")) {
     const auto named = session_in(call->text("session"));

@@ -40,7 +40,7 @@ kv::step_operation read_keyed(common::json_fields& fields, const std::string& op
     auto value = fields.bytes("value");
     if (!value) fields.wrong("value is missing");
     set.value = shared_bytes(std::move(value).value_or(""));
-    set.expires_ms = fields.time_ms("ex");
+    set.expires = std::chrono::milliseconds(fields.time_ms("ex"));
     read_conditions(fields, set);
     return set;
   }
@@ -52,7 +52,7 @@ kv::step_operation read_keyed(common::json_fields& fields, const std::string& op
   }
   if (op == "extend") {
     fields.allow({"op", "key", "key_base64", "ephemeral", "ex", "cmp", "cmp_base64", "cmprev"});
-    kv::extend_request extend{.key = name, .space = space, .expires_ms = fields.time_ms("ex")};
+    kv::extend_request extend{.key = name, .space = space, .expires = std::chrono::milliseconds(fields.time_ms("ex"))};
     if (!fields.has("ex")) fields.wrong("ex is missing; 0 means never");
     read_conditions(fields, extend);
     return extend;

@@ -312,10 +312,7 @@ void answer_whole(call& call, std::vector<kv::step_operation> operations, kv::ru
 }
 
 void run_order(const call_pointer& call, transaction_order order) {
-  // An older cluster knows only the steps. A request with an identity can't commit there on either way, since receipts are as
-  // new. It must not begin with the steps: the level may rise, and another try would then commit the other way too.
-  const bool is_known = call->level() >= kv::format_level_of_receipts || call->identity();
-  auto operations = is_known ? whole_step_of(order) : std::nullopt;
+  auto operations = whole_step_of(order);
   if (!operations) return run_in_steps(call, std::move(order));
   const client::transaction_options options{.locking = order.locking, .timeout = order.timeout};
   auto take = [call, order = std::move(order), operations = *operations](result<kv::run_and_commit_response> response) mutable {

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "client/client.hpp"
-#include "core/base/format_level.hpp"
 #include "ports/common/callers.hpp"
 #include "ports/common/cluster_call.hpp"
 #include "ports/common/login_guard.hpp"
@@ -45,7 +44,6 @@ struct front_settings {
   std::function<known_users()> users{};               // empty: an open cluster
   std::function<std::vector<node_place>()> places{};  // of all nodes that are known to serve it; may be empty
   std::function<std::string()> identity{};            // of the cluster, for Kahuna-Cluster; may be empty
-  std::function<format_level()> level{};              // at which the cluster writes; empty: unknown
   std::optional<single_user> alone{};                 // then `cluster`, `certs` and `users` are not used
   std::uint32_t value_bytes_max = 1 << 20;
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound

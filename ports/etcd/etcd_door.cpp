@@ -147,7 +147,7 @@ void etcd_door::identify(const request& asked, const method& what, call_record& 
                    });
 }
 
-// To the gateways, also those of older releases, the caller has a certificate that no revocation reaches. Its serial number
+// To the gateways, the caller has a certificate that no revocation reaches. Its serial number
 // marks the caller's lines in the audit log.
 void etcd_door::identify_anonymous(const caller& from, call_record& record, common::logins::found then) {
   const kahuna::messages::act_for who{node_->anonymous_user, kahuna::messages::shown_by::certificate, UINT64_MAX, "anonymous",

@@ -175,11 +175,6 @@ void serve(const call_pointer& call, std::string message, bool is_stream) {
   if (!asked) return call->end(refused(messages::failure::malformed));
   if (messages::is_sorted(*asked))
     return std::make_shared<sorted_range>(call, std::move(message), std::move(*asked), is_stream)->read();
-  // A leader of an older release would leave the limit of such a range to this node.
-  if (asked->sort_order == messages::sort_order::ascend) {
-    asked->sort_order = messages::sort_order::none;
-    message = protobuf::encode(*asked);
-  }
   is_stream ? std::make_shared<streamed_range>(call, std::move(message))->read()
             : std::make_shared<plain_range>(call, std::move(message))->read();
 }

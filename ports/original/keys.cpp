@@ -68,7 +68,7 @@ void serve_set(const backend_pointer& cluster, set_request asked, answered<write
   set.if_present = (asked.flags & if_present) != 0;
   if ((asked.flags & if_value) != 0) set.if_value = shared_bytes(std::move(asked.compared_value).value_or(""));
   if ((asked.flags & if_revision) != 0) set.if_revision = asked.compared_revision;
-  set.expires_ms = asked.expires_ms;
+  set.expires = std::chrono::milliseconds(asked.expires_ms);
   ask_for(cluster, asked, std::move(set), done, [done](const kv::set_response& told) {
     done(written(told.is_set ? key_outcome::set : key_outcome::not_set, told.revision, told.modified));
   });
@@ -76,7 +76,7 @@ void serve_set(const backend_pointer& cluster, set_request asked, answered<write
 
 void serve_extend(const backend_pointer& cluster, extend_request asked, answered<write_answer> done) {
   if (auto why = refusal_of<write_answer>(asked)) return done(std::move(*why));
-  kv::extend_request extend{.key = std::move(asked.key.value), .space = space_of(asked.space), .expires_ms = asked.expires_ms};
+  kv::extend_request extend{.key = std::move(asked.key.value), .space = space_of(asked.space), .expires = std::chrono::milliseconds(asked.expires_ms)};
   ask_for(cluster, asked, std::move(extend), done,
           [done](const kv::extend_response& told) { done(changed(told, key_outcome::extended)); });
 }

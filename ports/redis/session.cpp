@@ -210,17 +210,9 @@ void session::dispatch() {
   (this->*own->serve)();
 }
 
-// A command runs at the leader of its keys, which may be an older node.
-std::optional<reply> session::why_refused(const command_row* row, const kv::redis_command& command) const {
-  if (auto wrong = why_invalid(row, command)) return wrong;
-  const auto level = std::max(front_.settings().level(), kv::format_level_of_redis);
-  return level >= format_level_of_channels || level_of(*row, command) <= level ? std::nullopt
-                                                                               : std::optional(failure(cluster_is_too_old));
-}
-
 void session::serve_data() {
   const auto* row = find_command(words()[0]);
-  if (const auto wrong = why_refused(row, command_)) return refuse(*wrong);
+  if (const auto wrong = why_invalid(row, command_)) return refuse(*wrong);
   name_ = row->name;
   if (is_continued_ || parts_) return serve_in_parts(*row);
   if (multi_ && !multi_->is_refused) multi_->rows.push_back(row);
@@ -230,8 +222,7 @@ void session::serve_data() {
   command_rows rows;
   if (!is_single_ && !row->is_script() && peek() != nullptr)
     join_pipeline(commands, rows, std::max<std::size_t>(1, key_places(*row, first).size()));
-  // Older nodes refuse steps. If the native operations worked meanwhile, users could log in but not out.
-  if (commands.empty() && is_cluster_upgraded() && run_natively(first)) return;
+  if (commands.empty() && run_natively(first)) return;
   commands.insert(commands.begin(), std::move(first));
   rows.insert(rows.begin(), row);
   send_step({.commands = std::move(commands), .is_pipeline = true}, std::move(rows),
@@ -243,7 +234,7 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, command_ro
   for (auto* next = peek(); next != nullptr && next->refusal.empty() && commands.size() + 1 < joined_max_; next = peek()) {
     kv::redis_command command{database_, next->words};
     const auto* row = find_command(command.words[0]);
-    if (next->is_continued || why_refused(row, command) || row->is_script()) return;
+    if (next->is_continued || why_invalid(row, command) || row->is_script()) return;
     keys += std::max<std::size_t>(1, key_places(*row, command).size());
     const auto bytes = serving_bytes_ + kv::bytes_of(command.words);
     if (keys > kv::runner_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;

@@ -46,9 +46,6 @@ using namespace kahuna::redis;
 // Libraries choose their commands by this version.
 inline constexpr const char* redis_version = "7.0.0";
 
-inline constexpr const char* cluster_is_too_old =
-    "ERR some nodes of the cluster are too old for this command, its options or its keys; finish the upgrade";
-
 // What the connections of the port share.
 struct port {
   port_settings settings;
@@ -160,13 +157,11 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void store_own(const principal_pointer& by, kv::set_request request, const std::function<void()>& then);
   void load_own(const principal_pointer& by, kv::get_request request,
                 const std::function<void(const result<kv::get_response>&)>& then);
-  bool is_cluster_upgraded() const { return front_.settings().level() >= kv::format_level_of_redis; }
   // Whether a command has begun to arrive or waits, or a transaction is open.
   bool is_unfinished() const;
   read_command* peek();
   void serve_next();
   void dispatch();
-  std::optional<reply> why_refused(const command_row* row, const kv::redis_command& command) const;
   void serve_data();
   void join_pipeline(std::vector<kv::redis_command>& commands, command_rows& rows, std::size_t keys);
   std::size_t held_bytes() const;

@@ -60,7 +60,6 @@ std::optional<std::vector<topic>> session::topics_from(std::size_t place, bool i
 // The node reads the messages with its own rights, so the user's are judged here. One request in the user's name applies the
 // rate limit, brings a refusal into the audit log, and tells which messages were published earlier.
 void session::check_rights(const std::vector<topic>& topics, allowed then) {
-  if (front_.settings().level() < format_level_of_channels) return refuse(failure(cluster_is_too_old));
   const auto users = known_users();
   const auto rights = rights_by(users);
   const auto barred = std::ranges::find_if(topics, [&](const topic& one) { return why_not_readable(rights, one).has_value(); });

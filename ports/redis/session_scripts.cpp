@@ -66,7 +66,7 @@ void session::find_script(const shared_bytes& given, std::function<void(std::opt
 }
 
 void session::serve_known_script() {
-  const bool may_publish = seems_to_publish(words()) && front_.settings().level() >= format_level_of_channels &&
+  const bool may_publish = seems_to_publish(words()) &&
                            rights_by(known_users()).may({access::right::write, access::range_kind::key, channel_key("")});
   command_.words[0] = may_publish ? publishing_eval : "eval";
   serve_data();

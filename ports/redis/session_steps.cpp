@@ -71,7 +71,7 @@ bool session::run_natively(const kv::redis_command& command) {
   ask(kv::set_request{.key = stored_key(command.database, said[1].view()),
                       .value = stored_string(said[2]),
                       .space = space,
-                      .expires_ms = *lifetime_ms},
+                      .expires = std::chrono::milliseconds(*lifetime_ms)},
       [this](const result<kv::set_response>& set) { set ? answer(ok()) : fail(set.error(), true); });
   return true;
 }

@@ -175,7 +175,7 @@ class redis_import {
     if (write.space == kv::durability::persistent)
       write.restored = kv::restored_version{0, cluster_ms(key.expiry->latest)};
     else
-      write.expires_ms = std::max<std::int64_t>(left.count(), 1);
+      write.expires = std::chrono::milliseconds(std::max<std::int64_t>(left.count(), 1));
     return write;
   }
 

@@ -1,7 +1,7 @@
 // The command language of the shell: one line of text becomes one statement, or an error that points at a column.
 //
 //   line    = [ command ] [ ";" ] [ "#" anything ]
-//   command = ( "set" | "eset" ) key value { "nx" | "xx" | "cmp" value | "cmprev" number | ( "ex" | "px" ) time | "session" }
+//   command = ( "set" | "eset" ) key value { "nx" | "xx" | "cmp" value | "cmprev" number | "ex" time | "session" }
 //           | ( "get" | "eget" ) key ( [ "at" number | "as" "of" moment ] | key { key } [ "as" "of" moment ] )
 //           | ( "exists" | "eexists" ) key [ "as" "of" moment ]
 //           | ( "ttl" | "ettl" ) key

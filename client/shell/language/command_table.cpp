@@ -61,7 +61,7 @@ options set_options() {
               {"xx", "", "only if the key exists", flag(&kv::set_request::if_present), {"nx"}}};
   for (auto& condition : conditions<kv::set_request>("only if the revision is REVISION; -1 means that the key is absent")) all.push_back(std::move(condition));
   all.push_back({"ex", "TIME", "let the key expire after this time, such as 60s, 5m, 12h or 7d; a number without a unit means milliseconds",
-                 time(&kv::set_request::expires_ms, expiry), {"session"}, {}, "px"});
+                 time(&kv::set_request::expires, expiry), {"session"}});
   all.push_back({"session", "", "delete the key when this shell exits or its session expires", attach_to_session, {"ex"}});
   for (auto& option : all) option.is_judged_by_nodes = true;
   return all;
@@ -137,7 +137,7 @@ std::vector<command_row> make_table() {
       {"delete", group::keys, blank(kv::delete_request{}), {{"KEY", key(&kv::delete_request::key)}}, conditions<kv::delete_request>(),
        "delete one or more keys, but keep their history", "delete locks/migration cmprev 3", true},
       {"extend", group::keys, blank(kv::extend_request{}),
-       {{"KEY", key(&kv::extend_request::key)}, {"TIME", time(&kv::extend_request::expires_ms, expiry)}}, conditions<kv::extend_request>(),
+       {{"KEY", key(&kv::extend_request::key)}, {"TIME", time(&kv::extend_request::expires, expiry)}}, conditions<kv::extend_request>(),
        "let a key expire after TIME, such as 60s or 5m; 0 removes the expiry", "extend locks/migration 30s cmprev 3", true},
       {"add", group::keys, blank(kv::add_request{}),
        {{"KEY", key(&kv::add_request::key)}, {"NUMBER", number(&kv::add_request::amount, whole_number)}},

@@ -38,7 +38,6 @@ struct command_option {
   argument_taker take{};                           // what follows the words, or notes that they were there
   std::vector<std::string_view> excludes{};        // the words of options that contradict it
   std::vector<std::string_view> argument_words{};  // what may stand for the argument as a keyword
-  std::string_view alias{};                        // an older word for the same
   bool is_judged_by_nodes = false;                 // they refuse the contradiction, not the shell
 };
 

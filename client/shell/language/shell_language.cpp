@@ -164,7 +164,7 @@ class line_parser {
   }
 
   bool is_option_at(const command_option& option) const {
-    return in_.is_keyword(head_of(option.words)) || (!option.alias.empty() && in_.is_keyword(option.alias));
+    return in_.is_keyword(head_of(option.words));
   }
   bool is_option_here() const {
     return std::any_of(row_->options.begin(), row_->options.end(), [this](const auto& option) { return is_option_at(option); });

@@ -183,7 +183,7 @@ std::string use_lines(const access_answer& a) {
   if ((a.order.view != access_view::user && a.order.view != access_view::self) || a.order.name.empty()) return {};
   const auto user = user_of(a);
   if (!access::has_secret(user)) return {};
-  if (!a.uses) return "the last use of a secret is unknown, because a node runs an older release or has just started\n";
+  if (!a.uses) return "the last use of a secret is unknown, because a node has just started\n";
   std::string text;
   for (const auto& use : uses_of(a, user)) {
     text += use.is_old ? "the old secret " : user.old_secret ? "the new secret " : "the secret ";

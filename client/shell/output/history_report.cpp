@@ -93,7 +93,6 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
   for (const auto& loss : client::losses_of_removed_rules(overview))
     rows.push_back(history_row(escape_text(loss.prefix) + ' ', {"had a rule that was removed"}, loss));
   auto usage = usage_under(overview, {history_rule{}});
-  // Older nodes report no usage.
   usage.since_ms = std::max(usage.since_ms, overview.history_since_ms);
   const auto in_force = routing::limits_in_force(overview.history, overview.history_options);
   auto parts = limits_in_words(in_force.age_ms_max, in_force.revisions_max);

@@ -11,7 +11,7 @@
 
 namespace kahuna::shell {
 
-// Whether a member has reported its resources. Members that are down or run an older release have not.
+// Whether a member has reported its resources. Members that are down have not.
 bool has_resources(const client::cluster_overview& overview);
 std::vector<cell> resource_heading();
 std::vector<cell> resource_cells(const client::member_overview& member);

@@ -124,7 +124,7 @@ std::string top_tables(const top_answer& top, bool is_coloured) {
 }
 
 std::string top_closing(const top_answer& top) {
-  const auto without = top.missing.empty() ? "" : ", without " + joined(top.missing) + " (down, or an older release)";
+  const auto without = top.missing.empty() ? "" : ", without " + joined(top.missing) + " (no answer)";
   return "the last minute of " + counted(top.nodes.size(), "node") + without;
 }
 

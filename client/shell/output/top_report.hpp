@@ -15,7 +15,7 @@ struct top_answer {
   kv::load_report load{};                 // of all nodes together
   std::vector<std::string> slowest_at{};  // for each of load.slowest: its node
   std::vector<std::string> nodes{};       // that have reported
-  std::vector<std::string> missing{};     // members that did not answer, or run an older release
+  std::vector<std::string> missing{};     // members that did not answer
   bool is_redrawn = false;                // replaces what the terminal shows
 };
 

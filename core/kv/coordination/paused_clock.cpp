@@ -11,10 +11,9 @@ namespace {
 template <class Request>
 void lengthen(Request& request, std::int64_t lag_ms) {
   if constexpr (requires { request.lifetime_ms(); }) {
-    if (const auto lifetime_ms = request.lifetime_ms(); lifetime_ms > 0) {
+    if (request.lifetime_ms() > 0) {
       KAHUNA_SOMETIMES("partition.clock_is_late_for_an_expiry");
-      request.expires_ms = lifetime_ms + lag_ms;
-      request.expires = {};
+      request.expires += std::chrono::milliseconds(lag_ms);
     }
   } else if constexpr (requires { request.expires_ms; }) {
     if (request.expires_ms > 0) request.expires_ms += lag_ms;

@@ -13,12 +13,9 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/key_range.hpp"
 
 namespace kahuna::kv {
-
-inline constexpr format_level format_level_of_scopes = 8;
 
 // All times are Unix times.
 struct history_scope {

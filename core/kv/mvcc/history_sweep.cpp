@@ -248,8 +248,6 @@ std::optional<error> history_sweep::run_passes(bool is_walk, const bounds& withi
 
 result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
   is_behind_ = false;
-  // This node has not heard yet of the level that the rules need.
-  if (store_.level() < format_level_of_scopes && (!said_.rules.empty() || !store_.scopes().empty())) return std::optional<write_batch>();
   if (plans_.empty()) lay_out_scopes();
   if (!passes_[0] && !passes_[1]) drop_needless_scopes();
   const auto since = store_.changes_since();
@@ -270,7 +268,7 @@ result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
     if (auto damage = run_passes(is_walk, within, found)) return *damage;
   is_behind_ = !found.removals.empty() || (within.attempt != nullptr && within.attempt->has_missed());
   unstored_rows_ += found.rows + found.versions;
-  const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max && store_.level() >= format_level_of_scopes;
+  const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max;
   std::optional<write_batch> batch;
   if (!found.removals.empty() || is_worth_storing) batch = batch_of(std::move(found), within.now_ms);
   note_progress(within);
@@ -301,10 +299,7 @@ write_batch history_sweep::batch_of(removed_history found, std::uint64_t now_ms)
     scope.unlisted_below_ms = std::max(scope.unlisted_below_ms, below_ms);
   }
   unstored_rows_ = 0;
-  if (store_.level() >= format_level_of_scopes)
-    batch.scopes = scopes_;
-  else
-    batch.collected_below_ms = scopes_.front().collected_below_ms;
+  batch.scopes = scopes_;
   return batch;
 }
 

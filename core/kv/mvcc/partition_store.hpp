@@ -128,7 +128,7 @@ class partition_store : public version_reader, public attemptable {
   virtual timestamp changes_since() const = 0;
   // What is older is of a former cluster; 0: not known.
   virtual timestamp cluster_since() const = 0;
-  // The list begins when the cluster's format level has it. This adds when older versions expire, a piece at each call, at every replica, since
+  // Data of the first releases has no such list. This adds when older versions expire, a piece at each call, at every replica, since
   // any may come to lead. Error: data_corrupted.
   virtual std::optional<error> list_older_expiries() = 0;
   // Whether the list has all expiries that come after changes_since().
@@ -184,8 +184,6 @@ class partition_store : public version_reader, public attemptable {
   // Returns about how much the versions of these keys take in the files, including removed ones that await a compaction. The
   // result is void if a read_attempt has missed something by this call.
   virtual std::uint64_t file_bytes_of(const key_range& keys) const = 0;
-  // At which the cluster writes its log and its data.
-  virtual format_level level() const = 0;
   // The request window as of the last checkpoint(): all clients, and one. nullopt: the client is not known.
   virtual std::optional<error> walk_windows(const std::function<void(client_window)>& visit) const = 0;
   virtual result<std::optional<client_window>> load_window(std::uint64_t client) const = 0;

@@ -26,8 +26,7 @@ namespace kahuna::kv {
 class request_window {
  public:
   static constexpr std::uint64_t retention_ms = 300'000;
-  // Releases before format level 6 remember no more clients than this, so all releases forget alike up to here. Beyond it forgetting
-  // keeps pace with the new clients of an entry.
+  // Beyond so many clients, forgetting keeps pace with the new clients of an entry. All replicas must forget alike.
   static constexpr std::size_t few_clients = 65'536;
 
   // Takes a client that was stored before a restart. `is_resident`: its answers stay in memory.

@@ -14,7 +14,6 @@
 #include "core/api/request_digest.hpp"
 #include "core/api/version.hpp"
 #include "core/base/fields.hpp"
-#include "core/base/format_level.hpp"
 #include "core/kv/mvcc/history_scopes.hpp"
 
 namespace kahuna::kv {
@@ -71,8 +70,6 @@ struct prepared_transaction {
   std::vector<intended_write> writes;
   bool is_reservation = false;  // `writes` only name the keys that it may write; the versions come with the outcome
 
-  format_level level() const { return is_reservation ? format_level_of_reservations : format_level_first; }
-
   friend bool operator==(const prepared_transaction&, const prepared_transaction&) = default;
 
   template <class Archive>
@@ -89,8 +86,6 @@ struct transaction_record {
   timestamp committed;
   std::vector<partition_id> participants;
   std::vector<intended_write> reserved_writes{};  // to the keys that they have reserved
-
-  format_level level() const { return reserved_writes.empty() ? format_level_first : format_level_of_reservations; }
 
   friend bool operator==(const transaction_record&, const transaction_record&) = default;
 
@@ -148,8 +143,6 @@ struct session_changes {
 
   KAHUNA_FIELDS(session_changes, parts, holds, forgotten)
 };
-
-inline constexpr format_level format_level_of_served_time = 7;
 
 struct write_batch {
   timestamp stamp;  // the highest commit timestamp in it; rises from batch to batch of a partition

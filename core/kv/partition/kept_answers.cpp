@@ -34,12 +34,8 @@ bool kept_answers::has_room(const request_window& window, const partition_reques
   const bool is_known = window.has_client(request.client) || new_clients_.contains(request.client);
   if (is_known && request.sequence == request.floor) return true;
   if (window.results_of(request.client, request.floor) >= options_.window_results_per_client_max) return false;
-  // Replicas of older releases would not forget more clients at the same pace.
-  const auto clients_max = store_.level() >= format_level_of_receipts
-                               ? options_.window_clients_max
-                               : std::min(options_.window_clients_max, request_window::few_clients);
-  const bool is_full =
-      window.results() >= options_.window_results_max || (!is_known && window.clients() + new_clients_.size() >= clients_max);
+  const bool is_full = window.results() >= options_.window_results_max ||
+                       (!is_known && window.clients() + new_clients_.size() >= options_.window_clients_max);
   return !is_full || window.has_overdue(now, unserved_ms(now));
 }
 
@@ -49,18 +45,16 @@ std::size_t kept_answers::propose(const partition_request& request, const write_
   if (update == batch.windows.end()) update = batch.windows.insert(update, window_update{request.client, 0, {}});
   update->floor = std::max(update->floor, request.floor);
   auto& kept = update->results.emplace_back(result);
-  // Below that level the entry would not carry the digest to the followers.
-  if (store_.level() >= format_level_of_receipts) kept.digest = request.digest;
+  kept.digest = request.digest;
   if (result.is_accepted) kept.receipt = request.receipt;
   overlay_[{request.client, request.sequence}] = {proposal, kept};
   if (!window_.has_client(request.client)) new_clients_.insert(request.client);
   return kept.receipt.size();
 }
 
-// Raft's own entries have no stamp, and do not say for how long the partition has served. They forget no client, except below
-// format level 7, where replicas of older releases forget clients at these entries too.
+// Raft's own entries have no stamp, and do not say for how long the partition has served. They forget no client.
 bool kept_answers::apply(const write_batch& batch, timestamp stamp) {
-  if (batch.stamp == timestamp{} && store_.level() >= format_level_of_served_time) return true;
+  if (batch.stamp == timestamp{}) return true;
   return window_.apply(batch.windows, stamp, batch.unserved_ms);
 }
 
@@ -76,10 +70,7 @@ void kept_answers::drop_overlay() {
   new_clients_.clear();
 }
 
-// Below that level the entry would not carry it to the followers.
-std::uint64_t kept_answers::unserved_ms(timestamp stamp) const {
-  return store_.level() >= format_level_of_served_time ? served_.unserved_ms(unix_ms(stamp)) : 0;
-}
+std::uint64_t kept_answers::unserved_ms(timestamp stamp) const { return served_.unserved_ms(unix_ms(stamp)); }
 
 void kept_answers::on_entry_stored() {
   if (++entries_since_checkpoint_ >= options_.checkpoint_entries && !are_checkpoints_deferred_) checkpoint();

@@ -126,7 +126,6 @@ void partition_core::hand_to_manager(partition_request request) {
     request.clock_lag_ms = clock_lag_ms(request.issued_at, context_.time.stamp);
   else
     allow_for_paused_clock(request.op, request.issued_at, context_.time.stamp);
-  request.level = context_.store.level();
   context_.ready.manager.requests.push_back(std::move(request));
 }
 

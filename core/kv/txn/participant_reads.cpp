@@ -123,15 +123,11 @@ void participant::evaluate(const partition_request& request, const participant_r
     return host_.reply_now(request.origin, participant_response(vote{}));
   }
   const bool is_tried = body.mode == reserve_mode::tried;
-  std::vector<participant_read> of_level_7;
-  for (const auto& wanted : body.keys) of_level_7.push_back({wanted.space, wanted.key, wanted.lock});
-  const auto& reads = body.keys.empty() ? body.reads : of_level_7;
+  const auto& reads = body.reads;
   vote verdict{.is_yes = true, .why = {}, .prepared = {}};
   for (const auto& read : reads) {
     auto found = is_tried ? try_lock_for(asked, read, now) : lock_for(request, asked, read, now);
     if (!found && is_tried) break;
-    // A coordinator of level 7 cannot give way, so its request is refused instead of waiting.
-    if (!found && !body.keys.empty()) transaction_ended(asked.id);
     if (!found) return;
     verdict.found.push_back(std::move(*found));
   }

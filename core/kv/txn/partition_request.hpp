@@ -37,7 +37,6 @@ struct partition_request : request_identity {
   std::uint8_t misses = 0;        // how often it has waited for a fetch; of any request
   bool may_promise = false;       // only the logs of its keys have kept it from running in one turn
   std::size_t commands_max = redis_commands_max;  // a pipeline ends after so many
-  format_level level = format_level_first;        // the cluster's; set for every step of a transaction
   // Of a read that a follower may answer. The last two are set from the leader's read_point.
   bool is_for_follower = false;
   log_index read_index{};
@@ -45,8 +44,7 @@ struct partition_request : request_identity {
   std::optional<request_cost> cost{};  // from its summary; the admission queue computes one that is missing
 };
 
-// Whether a repetition of the request is to get the answer that is kept of it. Clients of level 4 count only writes among what
-// has no answer yet: below their floor the answer of an `unlock` would be gone at once.
+// Whether a repetition of the request is to get the answer that is kept of it.
 inline bool has_kept_answer(const partition_request& request) {
   return has_kept_answer(request.op) && request.sequence != 0 && request.floor <= request.sequence;
 }

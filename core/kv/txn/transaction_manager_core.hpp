@@ -161,8 +161,7 @@ class transaction_manager_core {
     std::uint64_t valid_until_ms = 0;
     bool is_joint = false;  // its commit was asked of all partitions at once
 
-    bool may_batch = false;     // all nodes take several reads in one request
-    bool may_try = false;       // the step locks ahead, and all nodes take tried locks
+    bool may_try = false;       // the step locks ahead
     bool is_reserving = false;  // the step asks all partitions at once, and may release its keys and ask again
     bool is_promising = false;  // they promise as they answer
     // Each attempt to reserve has an id of its own at the partitions, so that no late message affects the next one.

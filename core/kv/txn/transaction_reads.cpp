@@ -111,9 +111,7 @@ bool transaction_manager_core::line_up(transaction& t) {
   std::map<partition_id, std::size_t> line_of;
   for (auto& read : reads) {
     auto line = is_ahead ? 0 : t.lines.size();
-    // Without locks and without batches, each key is a line.
-    if (!is_ahead && (is_locking || t.may_batch))
-      line = line_of.try_emplace(routing::partition_of_key(options_.slices, read.key), line).first->second;
+    if (!is_ahead) line = line_of.try_emplace(routing::partition_of_key(options_.slices, read.key), line).first->second;
     if (line == t.lines.size()) t.lines.emplace_back();
     t.lines[line].push_back(std::move(read));
   }
@@ -144,7 +142,7 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line, std::s
     const bool is_only_for_value = read.lock == lock_demand::none && t.keys.contains({read.space, read.key});
     if (!is_only_for_value) order = std::min(order, order_of(t, {read.space, read.key}));
     if (read.lock != lock_demand::none) t.touched.insert(partition);
-  } while (t.may_batch && !waiting.empty() && reads.size() < reads_max &&
+  } while (!waiting.empty() && reads.size() < reads_max &&
            routing::partition_of_key(options_.slices, waiting.front().key) == partition);
   for (auto& read : reads) read.order = order;
   t.order = t.lines.size() == 1 ? order : std::min(t.order, order);
@@ -154,7 +152,7 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line, std::s
   // The mode does not imply `may_restart`. A script reads unconfirmed in both cases, but it cannot restart if earlier steps of
   // its transaction have touched keys.
   const auto mode = t.is_promising ? reserve_mode::promised : t.whole ? reserve_mode::unconfirmed : reserve_mode::confirmed;
-  if (!t.may_batch || (!t.is_reserving && reads.size() == 1))
+  if (!t.is_reserving && reads.size() == 1)
     c.op = about(t, partition, std::move(reads.front()));
   else
     c.op = about(t, partition, participant_reserve{.reads = std::move(reads), .mode = mode, .may_restart = t.is_reserving});
@@ -203,9 +201,7 @@ bool transaction_manager_core::keep_key(transaction& t, partition_id partition, 
     abort(t, "key " + read.key + " was changed by another");
     return false;
   }
-  // An older participant omits no value.
   bounded_version got{std::move(found.newest), found.omitted_bytes};
-  got.omit_above(read.value_bytes_max);
   const bool is_live = is_new ? got.newest && got.newest->is_live(found.judged_ms) : known->second.was_live;
   if (is_live && got.newest && !count_returned(t, name, got.newest->value)) return false;
   const bool takes_version = is_new || (known->second.is_value_omitted && got.omitted_bytes == 0);

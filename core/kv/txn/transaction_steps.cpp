@@ -136,10 +136,8 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   KAHUNA_FAULT_POINT("transaction.step_begun");
   t.clock_lag_ms = request.clock_lag_ms;
   t.commands_max = request.commands_max;
-  t.may_batch = request.level >= format_level_of_queued_reservations;
-  t.may_try = request.level >= format_level_of_tried_locks && std::holds_alternative<lock_step>(t.step) &&
-              t.header.locking == locking_mode::pessimistic;
-  t.is_reserving = t.may_batch && request.is_whole && t.keys.empty() && t.buckets.empty() && t.touched.empty();
+  t.may_try = std::holds_alternative<lock_step>(t.step) && t.header.locking == locking_mode::pessimistic;
+  t.is_reserving = request.is_whole && t.keys.empty() && t.buckets.empty() && t.touched.empty();
   t.is_promising = t.is_reserving && request.may_promise;
   if (!request.is_whole || begin_whole(t)) read_keys(t);
 }

@@ -46,7 +46,7 @@ std::optional<error> write_slot(working_set& keys, const key_name& name, const r
     slot.has_new_lifetime ? write(set) : write(set_keeping_lifetime{set});
   } else if (slot.is_live) {
     const auto left_ms = slot.expires_at_ms != 0 ? static_cast<std::int64_t>(slot.expires_at_ms - unix_ms(read_at)) : 0;
-    write(extend_request{.key = name.second, .space = name.first, .expires_ms = left_ms});
+    write(extend_request{.key = name.second, .space = name.first, .expires = std::chrono::milliseconds(left_ms)});
   }
   if (!slot.is_live) write(delete_request{.key = name.second, .space = name.first});
   return failure;
@@ -131,8 +131,7 @@ result<step_answer> whole_transaction::evaluate(working_set& keys, const Request
   if constexpr (requires { request.lifetime_ms(); })
     if (clock_lag_ms_ != 0 && request.lifetime_ms() > 0) {
       auto longer = request;
-      longer.expires_ms = request.lifetime_ms() + clock_lag_ms_;
-      longer.expires = {};
+      longer.expires = std::chrono::milliseconds(request.lifetime_ms() + clock_lag_ms_);
       return keys.evaluate(longer, stamp, limits_.written_bytes_max);
     }
   return keys.evaluate(request, stamp, limits_.written_bytes_max);

@@ -100,12 +100,7 @@ class planner {
 };
 
 bool is_to_gather(const routing::partition_map& map, std::size_t members) {
-  using routing::leader_choice;
-  // Only older nodes set this flag, and they spread the leaders while it is set.
-  const bool is_too_busy = map.leaders.is_one_too_busy && map.level < layout::level_min;
-  const auto choice = map.leaders.choice;
-  return map.level >= routing::leader_setting::level_min && members <= map.replication_factor &&
-         (choice == leader_choice::gather || (choice == leader_choice::automatic && !is_too_busy));
+  return members <= map.replication_factor && map.leaders.choice != routing::leader_choice::spread;
 }
 
 }  // namespace
@@ -121,9 +116,7 @@ std::optional<layout> plan_layout(const routing::partition_map& map) {
     const auto leader = plan.is_gathered() ? no_node : plan.leaders[p.value];
     plan.hosts.push_back(first_with.try_emplace({leader, map.placements[p.value].voters}, p).first->second);
   }
-  // An older leader of partition 0 would take these logs apart again.
-  const bool is_too_early = !plan.is_gathered() && active.size() <= map.replication_factor && map.level < layout::level_min;
-  if (first_with.size() == map.partitions || is_too_early) plan.hosts.clear();
+  if (first_with.size() == map.partitions) plan.hosts.clear();
   return plan;
 }
 

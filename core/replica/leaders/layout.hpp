@@ -1,7 +1,7 @@
 // Plans which node leads each partition, and which partitions share a log (docs/internals/partitions.md). Pure.
 //
 // The plan depends only on the partition map. All nodes therefore make the same plan, and no partition changes its log when a
-// node fails. Nodes of format level 7 plan too, so the plan for more nodes than replicas changes only with a format level.
+// node fails. Nodes of the previous release plan too, so the plan changes only with a format level.
 #pragma once
 
 #include <optional>
@@ -12,9 +12,6 @@
 namespace kahuna::replica {
 
 struct layout {
-  // Nodes below this level also move spread leaders by their numbers and their load.
-  static constexpr format_level level_min = 8;
-
   // By partition. Empty if the leaders are gathered: the leader of partition 0 is then to lead all partitions.
   std::vector<node_id> leaders{};
   // By partition: the lowest partition with the same voters and the same leader. Empty if each is to have its own log.

@@ -76,9 +76,8 @@ layout_driver::fitness layout_driver::fitness_of(node_id node, const layout_view
   const auto& record = nodes_.at(node);
   if (node == self_ || record.state > fitness::waiting) return record.state;
   const auto& told = view.reports.at(node);
-  const bool would_pass_on = told.level < layout::level_min && !(plan_ && plan_->is_gathered());
   const bool is_new = record.state == fitness::fit && now - record.since < std::max(record.wait, options_.pause);
-  return is_new || !told.is_ready || would_pass_on ? fitness::waiting : record.state;
+  return is_new || !told.is_ready ? fitness::waiting : record.state;
 }
 
 // A guest that has not joined yet follows its host, because it can take its ephemeral keys along only there.

@@ -25,7 +25,6 @@ struct node_report {
   bool is_disk_full = false;
   bool is_ready = false;
   std::optional<bool> may_share_logs{};
-  format_level level = format_level_first;
 };
 
 struct layout_view {

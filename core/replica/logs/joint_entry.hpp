@@ -10,7 +10,6 @@
 //            | '}' members                                     likewise, with ephemeral keys
 //            | '<' host:be32                                   the partition goes to the log of a host other than partition 0
 //
-// Written from format level 5 on, copies in the shared log from level 6 on, and other hosts from level 7 on.
 #pragma once
 
 #include <string>
@@ -18,7 +17,6 @@
 #include <vector>
 
 #include "core/base/errc.hpp"
-#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/shared_bytes.hpp"
 #include "core/raft/raft_types.hpp"
@@ -49,7 +47,6 @@ raft::configuration members_of_leave(std::string_view payload);
 partition_id host_of_leave(std::string_view payload);
 
 // A copy of ephemeral keys on its way to the node that is to lead next (handover_keys.hpp).
-inline constexpr format_level shared_copy_level_min = 6;
 std::vector<std::string> copy_payloads(const std::vector<std::string>& batches);
 std::string withdrawal_payload();
 bool is_copy(std::string_view payload);  // or a withdrawal

@@ -77,7 +77,6 @@ struct driver_settings {
   // Permits sending one more snapshot, while the permit exists; nullptr: not now.
   std::function<std::shared_ptr<void>()> take_permit;
   std::function<std::size_t(std::uint64_t number)> piece_bytes_max;  // for this piece
-  std::function<bool()> may_copy_keys{};                             // into the log, for a handover; missing: always
   // How long changes that can wait do so while transactions are open.
   duration timeout_with_transactions{};
   // Measures the work of a turn, which `budget` bounds.

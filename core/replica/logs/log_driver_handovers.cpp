@@ -69,10 +69,8 @@ void log_driver::end_handover(instant now) {
   if (!copy_.is(handover_copy::phase::withdrawing)) pause_all(false, now);
 }
 
-// Members of older releases could not read the copy.
 bool log_driver::may_copy_keys(instant now) const {
-  return (is_shared() ? serves_others_ : is_alone_at_home()) && !fault() && copy_.may_begin(now) &&
-         (!settings_.may_copy_keys || settings_.may_copy_keys());
+  return (is_shared() ? serves_others_ : is_alone_at_home()) && !fault() && copy_.may_begin(now);
 }
 
 // Copies the ephemeral keys once everything that the partitions have proposed is applied.

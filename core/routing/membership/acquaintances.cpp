@@ -83,10 +83,9 @@ void acquaintances::wait_for_others() {
   look_whether_to_wait();
 }
 
-void acquaintances::on_known_by(node_id member, bool has_told) {
+void acquaintances::on_known_by(node_id member) {
   known_by_.insert(member);
   refused_by_.erase(member);
-  may_be_others_ = may_be_others_ || !has_told;
   look_whether_to_wait();
 }
 
@@ -125,9 +124,8 @@ void acquaintances::look_whether_to_wait() {
   if (!is_waiting_) return;
   const auto missing = awaited();
   const auto knowing = others_.size() - missing.size();
-  const bool is_any_heard_of = may_be_others_ || std::any_of(missing.begin(), missing.end(), [&](node_id node) {
-                                 return known_.contains(node) || refused_by_.contains(node);
-                               });
+  const bool is_any_heard_of =
+      std::ranges::any_of(missing, [&](node_id node) { return known_.contains(node) || refused_by_.contains(node); });
   is_waiting_ = 2 * knowing < others_.size() || (2 * knowing == others_.size() && is_any_heard_of);
   known_[self_].is_waiting = is_waiting_;
 }

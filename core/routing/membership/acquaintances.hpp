@@ -48,9 +48,8 @@ class acquaintances {
 
   // This node is a founder that has never voted.
   void wait_for_others();
-  // `member` has this node's incarnation on disk. `has_told`: this node has all that the member knows; earlier releases tell
-  // nothing.
-  void on_known_by(node_id member, bool has_told);
+  // `member` has this node's incarnation on disk. This node has all that the member knows.
+  void on_known_by(node_id member);
   // `member` knows this node by another incarnation.
   void on_refused_by(node_id member);
   bool takes_part() const { return !is_waiting_; }
@@ -82,7 +81,6 @@ class acquaintances {
   std::set<node_id> known_by_;
   std::set<node_id> refused_by_;
   std::set<node_id> claimed_by_;
-  bool may_be_others_ = false;  // members that another one knows but has not named
   bool is_waiting_ = false;
 };
 

@@ -5,7 +5,6 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/routing/log_state.hpp"
-#include "core/routing/membership/older_logs.hpp"
 
 namespace kahuna::routing {
 
@@ -63,7 +62,6 @@ std::optional<partition_id> find_unjoined(const partition_map& map, partition_id
 }
 
 std::optional<partition_map> with_step(const partition_map& map, const placement_step& step, const log_wish& wish) {
-  if (const auto guest = guest_in_the_way_of_older_nodes(map, step.partition)) return with_return_of(map, *guest);
   if (step.is_evening) return with_evening_step(map, step);
   const auto host = host_of(map, step.partition);
   if (const auto guest = find_unjoined(map, host, wish)) return with_return_of(map, *guest);
@@ -83,7 +81,7 @@ std::optional<partition_map> with_hosts(const partition_map& map, std::vector<pa
   set_hosts(later, std::move(wanted));
   bool is_complete = true;
   for (partition_id p{0}; p.value < map.partitions; ++p) {
-    if (!may_share_log(map, p) || (host_of(later, p) == host_of(map, p) && !older_nodes_regroup_all(map, later))) continue;
+    if (!may_share_log(map, p) || host_of(later, p) == host_of(map, p)) continue;
     if (may_split(map.placements[p.value])) return with_return_of(map, p);
     is_complete = false;
   }

@@ -20,7 +20,7 @@ namespace kahuna::routing {
 // The nodes that this one reaches, itself among them.
 struct reachable_nodes {
   std::set<node_id> nodes;
-  std::map<node_id, format_level> levels{};  // that they speak; missing: the first one
+  std::map<node_id, format_level> levels{};  // that they speak
   std::set<node_id> never_met{};             // members that neither this node nor any that it reaches has ever met
 };
 
@@ -48,7 +48,7 @@ struct member_told {
   node_id node;
   std::uint64_t start = 0;  // number of its start; 0: its program has none
   bool is_ready = false;    // it has caught up with all that it holds
-  // The members to which it has no connection. Nodes of format level 8 or older name none.
+  // The members to which it has no connection.
   std::vector<node_id> unreached{};
 };
 
@@ -63,7 +63,7 @@ class member_reports {
   void on_state(const member_told& told, instant now);
 
   bool is_reachable(node_id node) const { return seen_.nodes.contains(node); }
-  // A member of an earlier release may be reached before it has connected in turn, by which it is met.
+  // A member may be reached before the others have heard that it was met.
   bool is_unknown(node_id node) const { return seen_.never_met.contains(node) && !is_reachable(node); }
   // Whether one of the two has reported that it has no connection to the other.
   bool is_cut(node_id one, node_id other) const;

@@ -12,7 +12,6 @@
 #include "core/routing/addressing.hpp"
 #include "core/routing/history_rules.hpp"
 #include "core/routing/membership/formation.hpp"
-#include "core/routing/membership/older_logs.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "core/routing/membership/zones.hpp"
 
@@ -132,6 +131,7 @@ void membership_core::take_map(record_read<partition_map> read) {
   if (!map_) {
     auto first = formed_;
     first.version = std::max(first.version, first_version_of(formed_at_ms_));
+    first.history.rules = default_rules();
     return write(std::move(first));
   }
   const auto is_open = [](const placement& held) { return !held.is_settled(); };
@@ -256,8 +256,7 @@ bool membership_core::have_most_caught_up(const std::vector<node_id>& voters) co
 
 std::optional<partition_map> membership_core::regrouped(const partition_map& map) const {
   if (wanted_logs_.version != map.version) return std::nullopt;
-  const auto lags = [&](const placement& held) { return is_one_late(held.voters); };
-  return with_hosts(map, hosts_for_older_nodes(map, wanted_logs_.hosts, lags), [&](const placement& held) { return have_most_caught_up(held.voters); });
+  return with_hosts(map, wanted_logs_.hosts, [&](const placement& held) { return have_most_caught_up(held.voters); });
 }
 
 // Formats grow in two versions of the map. By the first one every node notes on disk that its directory is not for older programs, and
@@ -272,9 +271,6 @@ std::optional<partition_map> membership_core::raised(const partition_map& map) c
     if (!is_everybody([&](node_id node) { return reports_.is_settled(node, map.version); })) return std::nullopt;
     auto later = map;
     later.level = map.noted_level;
-    // Only a new cluster leaves the first level with a time of formation: the release of that level did not record one.
-    const bool is_new = map.level == format_level_first && formed_at_ms(map.version) != 0;
-    if (is_new && later.level >= history_rule::level_min) later.history.rules = default_rules();
     KAHUNA_SOMETIMES("routing.level_raised");
     return later;
   }
@@ -418,10 +414,10 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
   if (const auto address = parse_endpoint(known->address); !address || address->port != command.port)
     return wrong("this cluster knows " + command.name + " at " + known->address + "; give that port to --listen");
   // A late copy of an earlier request, which would push out the node that has joined since.
-  if (command.known_as != no_node && command.known_as != known->id)
+  if (command.known_as != known->id)
     return not_now(command.name + " has been given another number meanwhile; retry");
   if (known->state == member_state::joining) {
-    if (command.known_as == no_node || KAHUNA_PLANTED("members.number_given_again")) return evaluated(map, known->id);
+    if (KAHUNA_PLANTED("members.number_given_again")) return evaluated(map, known->id);
     if (reports_.is_reachable(known->id)) return not_now(command.name + " is already joining, at " + known->address + "; stop it first");
     auto later = map;
     const auto node = renumber(later, *known);
@@ -458,30 +454,7 @@ result<evaluated> membership_core::evaluate(const move_member& command) const {
   return evaluated(std::move(later), known->id);
 }
 
-// Why a setting that the map has from level `wanted` on can't be made yet. `what` begins the message.
-std::optional<error> membership_core::find_older(format_level wanted, const std::string& what) const {
-  const auto& map = *map_;
-  if (map.level >= wanted) return std::nullopt;
-  std::vector<node_id> older, silent;
-  for (const auto& m : map.members) {
-    const auto* spoken = reports_.level_of(m.id);
-    if (m.state == member_state::joining) continue;
-    if (!reports_.is_reachable(m.id))
-      silent.push_back(m.id);
-    else if (spoken == nullptr || *spoken < wanted)
-      older.push_back(m.id);
-  }
-  if (!older.empty()) return not_now(what + names_of(map, older) + (older.size() == 1 ? " runs" : " run") + " an older release; upgrade first");
-  if (!silent.empty())
-    return not_now(what + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") + " not answer; start each such node with the new release, or remove it");
-  return not_now(what + "its upgrade is being finished; retry in a few seconds");
-}
-
-// At an older level the map has no place for it, and a node that speaks less would go by its own options.
 result<evaluated> membership_core::evaluate(const set_history& command) const {
-  if (auto older = find_older(history_setting::level_min, "the limits of the history can't be set yet: ")) return *older;
-  if (changes_rules(command))
-    if (auto older = find_older(history_rule::level_min, "history rules for prefixes are not available yet: ")) return *older;
   const auto too_many = wrong("a cluster has at most " + std::to_string(history_rule::count_max) + " rules of history; remove one first: cluster set history PREFIX off");
   if (std::max(command.history.rules.size(), command.removed.size()) > history_rule::count_max) return too_many;
   auto later = *map_;
@@ -499,14 +472,12 @@ result<evaluated> membership_core::evaluate(const set_history& command) const {
 }
 
 result<evaluated> membership_core::evaluate(const set_leaders& command) const {
-  if (auto older = find_older(leader_setting::level_min, "the placement of leaders can't be set yet: ")) return *older;
   auto later = *map_;
   later.leaders.choice = command.choice;
   return evaluated(std::move(later), no_node);
 }
 
 result<evaluated> membership_core::evaluate(const set_leader_zone& command) const {
-  if (auto older = find_older(set_leader_zone::level_min, "a zone for leaders can't be set yet: ")) return *older;
   const auto& zone = spelling_of_zone(*map_, command.zone);
   if (!zone.empty() && std::ranges::find(map_->members, zone, &member::zone) == map_->members.end())
     return wrong("no member is in that zone; give the name that a node has in its option --zone");
@@ -516,7 +487,6 @@ result<evaluated> membership_core::evaluate(const set_leader_zone& command) cons
 }
 
 result<evaluated> membership_core::evaluate(const change_move& command) const {
-  if (auto older = find_older(planned_move::level_min, "the cluster can't move yet: ")) return *older;
   if (command.to != planned_move{} && !parse_endpoint(command.to.to)) return wrong("the standby has no address; give it as HOST:PORT");
   if (map_->move != command.from && map_->move != command.to)
     return wrong("another command has continued or cancelled the move; see \"status\"");
@@ -532,7 +502,6 @@ result<evaluated> membership_core::evaluate(const set_replication_factor& comman
   if (command.factor == 0 || command.factor > replication_factor_max)
     return wrong("the replication factor cannot be " + std::to_string(command.factor) + "; give a number from 1 to " +
                  std::to_string(replication_factor_max));
-  if (auto older = find_older(set_replication_factor::level_min, "the replication factor can't be changed yet: ")) return *older;
   std::vector<node_id> silent;
   for (const auto& m : map.members)
     if (!reports_.is_reachable(m.id) && is_held_by(map, m.id)) silent.push_back(m.id);
@@ -552,7 +521,6 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
   const auto& map = *map_;
   const auto* known = find_member(map, command.name);
   if (known == nullptr) return wrong("there is no node " + in_quotes(command.name));
-  if (auto older = find_older(leader_setting::level_min, "no node can be drained yet: ")) return *older;
   const auto* told = reports_.state_of(known->id);
   if (!reports_.is_reachable(known->id) || told == nullptr) return not_now(known->name + " does not answer; start it, or wait until it is connected");
   if (is_drained_since(map, known->id, told->start)) return evaluated(map, known->id);

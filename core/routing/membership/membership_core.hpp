@@ -127,7 +127,6 @@ class membership_core {
   result<std::pair<partition_map, node_id>> evaluate(const set_replication_factor& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const change_move& command) const;
   result<std::pair<partition_map, node_id>> with_successor(partition_map later, const member& old, node_id successor) const;
-  std::optional<error> find_older(format_level wanted, const std::string& what) const;
   bool is_moved(const member& m) const;
   std::optional<error> find_lost_quorum(const partition_map& later, const member& gone, bool is_replaced) const;
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/base/sorted_nodes.hpp"
-#include "core/routing/membership/older_logs.hpp"
 
 namespace kahuna::routing {
 
@@ -238,7 +237,7 @@ std::size_t steps_left(const partition_map& map) {
     later.placements[step->partition.value].voters = std::move(step->replicas);
     ++steps;
   }
-  return steps == 0 ? 0 : steps + splits_for_older_nodes(map);
+  return steps;
 }
 
 std::string names_of(const partition_map& map, const std::vector<node_id>& nodes) {

@@ -18,7 +18,6 @@
 #include <string>
 #include <vector>
 
-#include "core/base/format_level.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
@@ -92,16 +91,16 @@ class strand_watch {
   std::optional<instant> since_;
 };
 
-// Makes the nodes of a new cluster wait for its format level: earlier writes are in no history, and watches do not report them.
-// The wait is short, since founders of an older release keep the level low.
-class level_wait {
+// Makes the nodes of a new cluster wait until it has stored its first map, without which they serve nothing, and until they have
+// heard from all founders. The wait is short, since a founder may be missing.
+class formation_wait {
  public:
   static constexpr std::chrono::seconds timeout{5};
 
   // Asked whenever the node is ready otherwise. `is_forming`: it forms the cluster with this start.
   // `has_heard_all`: the other founders have reported their addresses, which the first clients ask for.
-  bool holds(bool is_forming, format_level level, bool has_heard_all, instant now) {
-    if (!is_forming || (level != format_level_first && has_heard_all)) return false;
+  bool holds(bool is_forming, bool is_formed, bool has_heard_all, instant now) {
+    if (!is_forming || (is_formed && has_heard_all)) return false;
     if (!since_) since_ = now;
     return now - *since_ < timeout;
   }

@@ -19,17 +19,13 @@ bool tells_of_damage(std::string_view trouble) {
 }
 
 bool tells_of_lateness(std::string_view trouble) {
-  return (trouble.starts_with(unready_words) && !is_planned_trouble(trouble)) || trouble.starts_with("cut off from the leader");
+  return trouble.starts_with(unready_words) || trouble.starts_with("cut off from the leader");
 }
 
 }  // namespace
 
 bool is_planned_wait(std::string_view reason) {
   return reason == "this node does not hold its share yet" || reason.starts_with("this node takes the place of ");
-}
-
-bool is_planned_trouble(std::string_view trouble) {
-  return trouble.starts_with(unready_words) && is_planned_wait(trouble.substr(unready_words.size()));
 }
 
 node_standing standing_of(bool is_ready, bool is_hanging, const std::vector<std::string>& troubles) {

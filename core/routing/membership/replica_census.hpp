@@ -19,9 +19,6 @@ namespace kahuna::routing {
 // Whether a node that is not ready for this reason (readiness.hpp) only waits for the replicas that it is to get.
 bool is_planned_wait(std::string_view reason);
 
-// Whether a trouble only reports such a wait. Nodes below format level 9 have these troubles.
-bool is_planned_trouble(std::string_view trouble);
-
 enum class node_standing : std::uint8_t {
   sound,   // it reports nothing against its replicas
   late,    // some of its replicas have been behind or without a leader for seconds, but it does not say which
@@ -40,7 +37,7 @@ struct replica_reading {
   std::optional<log_index> committed{};         // none: its node has not reported it
   std::optional<log_index> leader_committed{};  // none: no leader has answered
   bool is_following = false;                    // it is in the leader's term, and their nodes reach each other
-  log_index long_committed{};                   // by the leader's commit_history, which nodes below format level 9 lack
+  log_index long_committed{};                   // by the leader's commit_history
 
   bool is_empty() const { return committed.value_or(log_index{}) == log_index{}; }
 };

@@ -31,7 +31,7 @@ housekeeper::housekeeper(partition_context& context, partition_contents& content
       census_(context.store) {}
 
 void housekeeper::on_setting(const routing::history_setting& setting) {
-  const auto in_force = routing::with_internal_rules(setting, context_.store.level());
+  const auto in_force = routing::with_internal_rules(setting);
   history_.limit(in_force);
   contents_.held.on_rules(in_force.rules);
   services_.etcd_keys->limit_history(limits_by(setting, context_.options.history).age_ms_max);
