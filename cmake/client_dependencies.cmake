@@ -23,6 +23,14 @@ elseif(NOT TARGET CAF::core)
   set_property(TARGET CAF::io PROPERTY INTERFACE_LINK_LIBRARIES CAF::core)
 endif()
 
+# Clang builds with GCC's standard library, so the library's version covers both compilers.
+include(CheckSourceCompiles)
+check_source_compiles(CXX "#include <cstddef>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" KAHUNA_HAS_GCC_16)
+if(NOT KAHUNA_HAS_GCC_16)
+  string(CONCAT kahuna_missing "${CMAKE_CXX_COMPILER} is older than GCC 16, or uses an older GCC's standard library. "
+    "Put GCC 16 or later first in the PATH, unset CXX if it names another compiler, and delete ${CMAKE_BINARY_DIR}.")
+endif()
+
 # Imports a library without a CMake package: finds its header, and links it by name.
 function(kahuna_import name header)
   cmake_parse_arguments(arg "" "" "LIBRARIES;DEFINITIONS" ${ARGN})

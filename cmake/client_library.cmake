@@ -17,7 +17,7 @@ else()
   set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${headers})
   target_include_directories(kahuna_client SYSTEM INTERFACE ${public_headers})
-  target_compile_features(kahuna_client INTERFACE cxx_std_20)
+  target_compile_features(kahuna_client INTERFACE cxx_std_23)
 endif()
 
 # Installed files.

@@ -24,4 +24,8 @@ add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/console_files.cpp
   COMMAND ${CMAKE_COMMAND} -D "ENTRIES=${console_entries}" -D OUTPUT=${PROJECT_BINARY_DIR}/console_files.cpp
     -P ${kahuna_cmake}/embed_files.cmake
   DEPENDS ${console_files} ${kahuna_cmake}/embed_files.cmake VERBATIM)
-target_sources(kahuna_ports PRIVATE ${PROJECT_BINARY_DIR}/console_files.cpp)
+# Borrowed objects have the files already.
+kahuna_borrows(is_borrowed ports)
+if(NOT is_borrowed)
+  target_sources(kahuna_ports PRIVATE ${PROJECT_BINARY_DIR}/console_files.cpp)
+endif()

@@ -10,7 +10,7 @@ endforeach()
 install(TARGETS ${exported} EXPORT kahunaTargets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
 install(EXPORT kahunaTargets NAMESPACE kahuna:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/kahuna COMPONENT library)
 
-# Programs written for one version work with all later ones.
+# The changelog names what a later version asks of a program.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/kahunaConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES cmake/kahunaConfig.cmake cmake/client_dependencies.cmake ${PROJECT_BINARY_DIR}/kahunaConfigVersion.cmake
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/kahuna COMPONENT library)

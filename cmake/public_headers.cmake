@@ -6,8 +6,7 @@
 cmake_policy(VERSION 3.25)
 
 function(kahuna_copy_public_headers source destination)
-  # The last four are installed only because released versions installed them.
-  set(left client/client.hpp client/client_actor.hpp client/access.hpp client/sequence.hpp client/election.hpp client/password_source.hpp core/kv/key_operation.hpp core/kv/operation.hpp core/kv/transaction_operation.hpp messages/codec/class_versions.hpp)
+  set(left client/client.hpp client/client_actor.hpp client/access.hpp client/sequence.hpp client/election.hpp client/password_source.hpp)
   set(found ${left})
   while(left)
     list(POP_FRONT left header)

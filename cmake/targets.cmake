@@ -22,8 +22,7 @@ if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
 endif()
 
 add_library(kahuna_options INTERFACE)
-# Installed headers have two spellings: kahuna/client/client.hpp, and client/client.hpp as in version 0.1.0.
-target_include_directories(kahuna_options INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> "$<INSTALL_INTERFACE:include;include/kahuna>")
+target_include_directories(kahuna_options INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
 # Options for warnings are not exported, and stay private if this tree is part of another. Only the presets for developing turn
 # warnings into errors.
 if(PROJECT_IS_TOP_LEVEL)
@@ -33,8 +32,7 @@ if(PROJECT_IS_TOP_LEVEL)
 else()
   set(options_scope PRIVATE)
 endif()
-# The sources are C++23. The installed headers stay C++20, because programs of that standard include them.
-target_compile_features(kahuna_options INTERFACE cxx_std_20)
+target_compile_features(kahuna_options INTERFACE cxx_std_23)
 # See core/base/test_hooks/fault_point.hpp and planted_bug.hpp. Only sources use these, so that programs of other configurations can use the
 # library.
 target_compile_definitions(kahuna_options INTERFACE
@@ -44,6 +42,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Xclang;-fno-pch-timestamp;-fpch-instantiate-templates>)
 else()
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-fpch-preprocess>)
+  # By default, GCC collects its garbage from 128 MiB on, which large units reach many times.
+  target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:--param=ggc-min-heapsize=1048576>)
   # With -O2, gcc wrongly reports inlined code of std::optional, std::variant and std::string. Debug builds keep these warnings.
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wno-maybe-uninitialized;-Wno-array-bounds;-Wno-stringop-overflow>)
@@ -178,6 +178,8 @@ function(kahuna_unite target)
   set_property(TARGET ${target} PROPERTY UNITY_BUILD_CODE_BEFORE_INCLUDE "${kahuna_united_names}")
 endfunction()
 
+include(${CMAKE_CURRENT_LIST_DIR}/borrowed_objects.cmake)
+
 # PLANTED: linked by the simulations; release builds make a second library with planted bugs for them.
 # PRECOMPILE: the set of precompiled headers, if it is not `api`.
 function(kahuna_library name)
@@ -186,6 +188,9 @@ function(kahuna_library name)
   list(FILTER layer_sources EXCLUDE REGEX "/main\\.cpp$")
   add_library(kahuna_${name} STATIC ${layer_sources})
   kahuna_configure_target(kahuna_${name} ${ARGN})
+  if(PROJECT_IS_TOP_LEVEL AND NOT arg_PLANTED)
+    kahuna_lend_or_borrow(${name})
+  endif()
   if(KAHUNA_UNITY AND NOT name IN_LIST KAHUNA_EDITED)
     kahuna_unite(kahuna_${name})
   endif()

@@ -121,7 +121,9 @@ configure() {
   # CMake keeps the compiler that a folder was first configured with, which may be an older one.
   grep -qs '^KAHUNA_HAS_GCC_16:INTERNAL=1' "build/$preset/CMakeCache.txt" || rm -rf "build/$preset"/{CMakeCache.txt,CMakeFiles}
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
-  if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
+  if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt && ${1:-} != -DKAHUNA_UNITY=* ]]; then
+    set -- -DKAHUNA_UNITY=ALL "$@"
+  fi
   output=$(cmake --preset "$preset" "$@" 2>&1) || { tell_requirements; printf '%s\n' "$output" >&2; die 1 "configuring failed"; }
 }
 

@@ -89,7 +89,7 @@ add_library(kahuna_checkers STATIC ${checker_sources})
 target_link_libraries(kahuna_checkers PUBLIC kahuna_options)
 kahuna_precompile(kahuna_checkers api OPTIMIZED)
 
-foreach(folder fuzz unit scenario sim actor system clients manual limits redis)
+foreach(folder fuzz unit scenario sim actor system clients manual limits migration redis)
   add_subdirectory(${folder})
 endforeach()
 

@@ -98,7 +98,7 @@ class ReleaseCheck(InFolder):
         self.assertEqual(self.parts_run_by("everything"), "")
         for name, parts in {"docs/page.md": "ci", "client/README.md": "ci", "core/raft/log.cpp": "ci asan upgrade",
                             "actors/new.hpp": "ci asan upgrade tsan", "debian/control": "ci package",
-                            "CMakeLists.txt": "ci lint timing browser older_upgrades package debian13"}.items():
+                            "CMakeLists.txt": "ci lint timing browser package debian13"}.items():
             self.edit(name)
             self.assertEqual(self.parts_run_by("everything", "--dry-run"), "")
             self.assertEqual(self.parts_run_by("everything"), parts, name)

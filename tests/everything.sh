@@ -2,7 +2,7 @@
 # Runs the checks that a change of the product or a release needs. `scripts/test` calls it.
 #
 #   scripts/test change [--anew | --dry-run]                ci, asan, upgrade and tsan
-#   scripts/test everything [--anew | --dry-run] [PART…]    also lint, timing, browser, older_upgrades, package and debian13
+#   scripts/test everything [--anew | --dry-run] [PART…]    also lint, timing, browser, package and debian13
 #
 #   --anew      also runs the parts whose results still hold
 #   --dry-run   only shows which parts would run, and why
@@ -16,7 +16,7 @@
 source "$(dirname "${BASH_SOURCE[0]}")/../scripts/common.sh"
 
 change_parts=(ci asan upgrade tsan)
-all_parts=("${change_parts[@]}" lint timing browser older_upgrades package debian13)
+all_parts=("${change_parts[@]}" lint timing browser package debian13)
 folder=build/everything
 
 if [[ ${1:-} == change ]]; then parts=("${change_parts[@]}"); else parts=("${all_parts[@]}"); fi
@@ -62,7 +62,6 @@ inputs_of() {
     lint) printf '%s\n' "${release[@]}" .clang-tidy scripts/tidy.py ;;
     timing) printf '%s\n' "${release[@]}"; git grep --untracked -liE 'time_?limit|asserts_times' -- tests/{clients,limits,manual,redis,support,system} ;;
     browser) printf '%s\n' "${release[@]}" ports/console tests/clients/console site tests/manual/site_browser_test.mjs ;;
-    older_upgrades) printf '%s\n' "${release[@]}" "${upgrade_tests[@]}" core/base/format_level.hpp messages/codec ;;
     package) printf '%s\n' "${release[@]}" cmake Containerfile debian scripts/{archive,package} tests/package ;;
     debian13) printf '%s\n' "${release[@]}" cmake scripts/common.sh tests/debian13.sh ;;
   esac

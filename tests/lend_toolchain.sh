@@ -6,6 +6,4 @@
 lend_toolchain() {
   local folder
   for folder in /opt /usr/local; do mount --bind -o ro "$folder" "$1$folder" || return; done
-  dirname "$(realpath "$(g++ -print-file-name=libstdc++.so.6)")" >"$1/etc/ld.so.conf.d/00-toolchain.conf"
-  chroot "$1" ldconfig
 }

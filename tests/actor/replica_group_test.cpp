@@ -616,7 +616,7 @@ CAF_TEST(what was seen expired stays so at a leader whose clock is slow) {
   kv::set_request expiring;
   expiring.key = "k";
   expiring.value = "v";
-  expiring.expires_ms = 200;
+  expiring.expires = std::chrono::milliseconds(200);
   const auto write = ask(old_leader, 1, expiring, 1);
   run_jobs();
   CAF_REQUIRE_EQUAL(answer(old_leader, write), "r0");

@@ -10,6 +10,7 @@ set(in_python ${CMAKE_COMMAND} -E env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYT
 # client_test(NAME LABEL TIMEOUT COMMAND… [SOURCES…]): a test, and the target of that name, which builds the programs for it. SOURCES are
 # patterns for the files with its cases, besides those in COMMAND. Tests of the default run and of the client libraries get slow
 # elections, so that a busy machine changes no leader. A test whose name ends with _five_nodes runs on five nodes.
+# The label `scripted` says that the test needs no compiled program but those in KAHUNA_BIN.
 function(client_test name label timeout)
   cmake_parse_arguments(PARSE_ARGV 3 arg "" "" "SOURCES")
   set(scripts ${arg_UNPARSED_ARGUMENTS})
@@ -20,7 +21,7 @@ function(client_test name label timeout)
   endif()
   add_custom_target(${name})
   add_dependencies(${name} kahuna-node kahuna-cli)
-  kahuna_add_test(${name} ${label} ${timeout} SOURCES ${scripts} COMMAND ${arg_UNPARSED_ARGUMENTS})
+  kahuna_add_test(${name} "${label};scripted" ${timeout} SOURCES ${scripts} COMMAND ${arg_UNPARSED_ARGUMENTS})
   set_property(TEST ${name} PROPERTY ENVIRONMENT KAHUNA_BIN_WITH_HOOKS=$<$<CONFIG:Debug>:${PROJECT_BINARY_DIR}/bin>)
   if(label STREQUAL "system" OR name MATCHES "^client_(python|javascript)")
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TEST_ELECTION_TIMEOUT_MS=3000)
@@ -28,6 +29,14 @@ function(client_test name label timeout)
   if(name MATCHES "_five_nodes$")
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT KAHUNA_TEST_NODES=5)
   endif()
+endfunction()
+
+# client_test_runs(NAME TARGET…): the test also runs these programs, or those with test hooks.
+function(client_test_runs name)
+  add_dependencies(${name} ${ARGN})
+  get_property(labels TEST ${name} PROPERTY LABELS)
+  list(REMOVE_ITEM labels scripted)
+  set_property(TEST ${name} PROPERTY LABELS ${labels})
 endfunction()
 
 client_test(client_temporary system 600 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)

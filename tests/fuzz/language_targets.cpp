@@ -45,7 +45,7 @@ std::string written(const kv::set_request& request, const std::string& op_name) 
   if (request.if_absent) line += " nx";
   if (request.if_present) line += " xx";
   line += conditions(request);
-  if (request.expires_ms != 0) line += " ex " + std::to_string(request.expires_ms);
+  if (request.lifetime_ms() != 0) line += " ex " + std::to_string(request.lifetime_ms());
   return line;
 }
 std::string written(const kv::get_request& request, const std::string& op_name) {
@@ -53,7 +53,7 @@ std::string written(const kv::get_request& request, const std::string& op_name) 
          as_of(request.as_of);
 }
 std::string written(const kv::extend_request& request, const std::string& op_name) {
-  return op_name + ' ' + as_literal(request.key) + ' ' + std::to_string(request.expires_ms) + conditions(request);
+  return op_name + ' ' + as_literal(request.key) + ' ' + std::to_string(request.lifetime_ms()) + conditions(request);
 }
 std::string written(const kv::delete_request& request, const std::string& op_name) {
   return op_name + ' ' + as_literal(request.key) + conditions(request);

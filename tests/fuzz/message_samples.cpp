@@ -43,7 +43,7 @@ std::vector<kv::operation> transaction_operations() {
                                          kv::commit_step{}, kv::commit_with_receipt{"r"}, kv::rollback_step{},
                                          kv::lock_step{{{kv::durability::ephemeral, "e", kv::lock_demand::shared}, {.key = "k"}}},
                                          kv::several_step{{kv::wanted_lock{.key = "k"}, kv::get_request{.key = "k"}, kv::set_request{.key = "k", .value = "v"}}},
-                                         kv::write_and_commit_step{{kv::delete_request{.key = "k"}, kv::extend_request{.key = "l", .expires_ms = 300}}},
+                                         kv::write_and_commit_step{{kv::delete_request{.key = "k"}, kv::extend_request{.key = "l", .expires = std::chrono::milliseconds(300)}}},
                                          kv::write_and_commit_step{{kv::delete_request{.key = "k", .if_value = "v"}, kv::add_request{.key = "l", .max = 3}}},
                                          kv::add_request{.key = "k", .amount = -5},
                                          kv::run_and_commit_step{{kv::add_request{.key = "k", .amount = -5, .min = 0}, kv::get_request{.key = "l"}}},
@@ -107,7 +107,7 @@ std::vector<kv::operation> coordination_operations() {
                             .places = 3,
                             .wait_ms = 300,
                             .asked_at = timestamp{200},
-                            .expires_ms = 5000,
+                            .expires = std::chrono::milliseconds(5000),
                             .delay_ms = 300,
                             .note = "n"},
           kv::release_request{.key = key, .token = timestamp{300}, .session = 77, .number = 5, .floor = 4},
@@ -165,7 +165,7 @@ std::vector<kv::operation_response> coordination_responses() {
 
 messages::client_requests sample_requests() {
   kv::set_request set{
-      .key = "services/auth", .value = "value", .if_absent = true, .if_value = "old", .if_revision = -1, .expires_ms = 1500};
+      .key = "services/auth", .value = "value", .if_absent = true, .if_value = "old", .if_revision = -1, .expires = std::chrono::milliseconds(1500)};
   kv::get_request get{.key = "k", .space = kv::durability::ephemeral, .at_revision = 3};
   kv::get_by_bucket_request bucket{.bucket = "services", .after = "services/a", .limit = 9, .view = {timestamp{1}, 2}};
   kv::scan_by_prefix_request scan{.prefix = "s", .partition = partition_id{4}, .view = {timestamp{1}, 2}};
@@ -174,7 +174,7 @@ messages::client_requests sample_requests() {
   std::uint64_t sequence = 1;
   auto asked = transaction_operations();
   asked.insert(asked.begin(), {set, get, kv::exists_request{.key = "k"}, kv::delete_request{.key = "k"},
-                               kv::extend_request{.key = "k", .expires_ms = 300}, bucket, scan});
+                               kv::extend_request{.key = "k", .expires = std::chrono::milliseconds(300)}, bucket, scan});
   for (const auto& op : coordination_operations()) asked.push_back(op);
   for (const auto& op : asked) body.requests.push_back({sequence++, body.observed, 1, 2, 900, {}, op});
   body.requests.front().origin = messages::request_origin{300, 5, 4, 2};

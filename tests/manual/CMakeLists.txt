@@ -33,11 +33,11 @@ set_target_properties(manual_programs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAK
 foreach(name manual manual_five_nodes)
   client_test(${name} long 1200
     ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --bin ${PROJECT_BINARY_DIR}/bin --cpp $<TARGET_FILE:manual_programs>)
-  add_dependencies(${name} manual_programs)
+  client_test_runs(${name} manual_programs)
 endforeach()
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
 foreach(name addresses backup_trial compose kubernetes operators zones)
   client_test(manual_${name} long 900 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${PROJECT_BINARY_DIR}/bin)
 endforeach()
-add_dependencies(manual_operators conformance_check conformance_driver)
+client_test_runs(manual_operators conformance_check conformance_driver)

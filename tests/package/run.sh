@@ -189,7 +189,7 @@ find_library() {
     in_root cmake -G Ninja -S /external -B /external/found && in_root ninja -C /external/found
 }
 # shellcheck disable=SC2016  # The inner shell expands it.
-find_by_pkg_config() { in_root sh -c 'g++ -std=c++20 -I/external /external/main.cpp $(pkg-config --cflags --libs kahuna) -o /external/plain'; }
+find_by_pkg_config() { in_root sh -c 'g++ -std=c++23 -I/external /external/main.cpp $(pkg-config --cflags --libs kahuna) -o /external/plain'; }
 
 run_checks() {
   ip link set lo up
@@ -234,7 +234,6 @@ run_checks() {
   check "that program runs" greets /external/fetched/external "built elsewhere"
   check "a program finds the installed library" find_library
   check "that program runs, too" greets /external/found/external "built elsewhere"
-  check "and one that was written for 0.1.0" greets /external/found/external_of_0_1 "built long ago"
   check "pkg-config finds it" find_by_pkg_config
   check "Prometheus understands config/monitoring/" tests/package/check_monitoring.py "$root/usr/bin/promtool"
   stop_node || true

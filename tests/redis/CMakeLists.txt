@@ -43,7 +43,7 @@ foreach(shape "" _five_nodes)
   redis_test(redis_one_cut_link${shape} faults_test.py OneCutLink)
 
   foreach(name redis_lost_answers${shape} redis_faults${shape})
-    add_dependencies(${name} redis_check)
+    client_test_runs(${name} redis_check)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT KAHUNA_REDIS_CHECK=${PROJECT_BINARY_DIR}/tests/redis_check)
   endforeach()
 endforeach()

@@ -62,8 +62,7 @@ endfunction()
 #
 #   DEFAULT CASES         These cases, or ALL, have the label `system`, and the others are system_NAME_long.
 #   DEFAULT_EXCEPT CASES  All cases but these have the label `system`.
-#   UPGRADES              Cases whose names contain "previous release" are system_NAME_previous, with the label `upgrade`. Those with
-#                         "older release" are system_NAME_older, with the label `older_upgrades`.
+#   UPGRADES              Cases whose names contain "previous release" are system_NAME_previous, with the label `upgrade`.
 #   SOURCES, LINK, DEFINITIONS, PRELOAD, RUNS  What it needs; RUNS names programs other than the node and the shell.
 #
 # CASES are parts of names, separated by |. With KAHUNA_UNITY=ALL each suite is a link to one of two programs, system_tests and
@@ -99,7 +98,7 @@ function(system_test name timeout)
   string(REPLACE "|" ";" cases "${arg_DEFAULT}|${arg_DEFAULT_EXCEPT}")
   list(REMOVE_ITEM cases ALL)
   if(arg_UPGRADES)
-    list(APPEND cases "previous release" "older release")
+    list(APPEND cases "previous release")
   endif()
   foreach(case ${cases})
     file(STRINGS ${source} found REGEX "^CAF_TEST\\(.*${case}")
@@ -117,9 +116,8 @@ function(system_test name timeout)
     system_entry(${suite} ${suite} ${timeout} system -T "${arg_DEFAULT_EXCEPT}")
     system_entry(${suite}_long ${suite} ${timeout} long -t "${arg_DEFAULT_EXCEPT}")
   elseif(arg_UPGRADES)
-    system_entry(${suite} ${suite} ${timeout} long -T "previous release|older release")
+    system_entry(${suite} ${suite} ${timeout} long -T "previous release")
     system_entry(${suite}_previous ${suite} ${timeout} upgrade -t "previous release")
-    system_entry(${suite}_older ${suite} ${timeout} older_upgrades -t "older release")
   else()
     system_entry(${suite} ${suite} ${timeout} long)
   endif()

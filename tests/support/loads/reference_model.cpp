@@ -16,13 +16,13 @@ bool is_expiry(std::int64_t ms) { return ms >= 0 && ms <= 3'155'760'000'000; }
 bool is_valid(const kv::operation& op) {
   struct judge {
     bool operator()(const kv::set_request& q) const {
-      return is_name(q.key) && is_expiry(q.expires_ms) && !(q.if_absent && q.if_present) && (!q.if_revision || *q.if_revision >= -1);
+      return is_name(q.key) && is_expiry(q.lifetime_ms()) && !(q.if_absent && q.if_present) && (!q.if_revision || *q.if_revision >= -1);
     }
     bool operator()(const kv::get_request& q) const { return is_name(q.key) && (!q.at_revision || *q.at_revision >= 0); }
     bool operator()(const kv::exists_request& q) const { return is_name(q.key); }
     bool operator()(const kv::delete_request& q) const { return is_name(q.key) && (!q.if_revision || *q.if_revision >= -1); }
     bool operator()(const kv::extend_request& q) const {
-      return is_name(q.key) && is_expiry(q.expires_ms) && (!q.if_revision || *q.if_revision >= -1);
+      return is_name(q.key) && is_expiry(q.lifetime_ms()) && (!q.if_revision || *q.if_revision >= -1);
     }
     bool operator()(const kv::add_request& q) const { return is_name(q.key); }
     bool operator()(const kv::get_by_bucket_request& q) const { return is_name(q.bucket); }
@@ -71,7 +71,7 @@ std::string reference_model::run(const kv::operation& op) {
     auto& k = spaces_[static_cast<int>(request->space)][request->key];
     if (!k.is_live) return "not found";
     if (!holds(*request, k)) return "not extended " + r(k.last);
-    k.expires_ms = request->expires_ms;
+    k.expires_ms = request->lifetime_ms();
     return "extended " + r(k.last);
   }
   if (const auto* request = std::get_if<kv::add_request>(&op)) return add(*request);
@@ -111,7 +111,7 @@ std::string reference_model::set(const kv::set_request& request) {
   k.last += 1;
   k.is_live = true;
   k.history[k.last] = request.value.str();
-  k.expires_ms = request.expires_ms;
+  k.expires_ms = request.lifetime_ms();
   return "set " + r(k.last);
 }
 

@@ -93,7 +93,7 @@ class map_driver {
       return {false, revision};
     const auto old = before_.find({request.space, request.key});
     const auto next = old == before_.end() ? 0 : old->second.revision + 1;
-    seen_[{request.space, request.key}] = {request.value.str(), next, request.expires_ms != 0};
+    seen_[{request.space, request.key}] = {request.value.str(), next, request.lifetime_ms() != 0};
     return {true, next};
   }
 
@@ -107,7 +107,7 @@ class map_driver {
   kv::extend_response answer(const kv::extend_request& request) {
     auto* key = present(request, false, true);
     if (key == nullptr) return {};
-    key->expires = request.expires_ms != 0;
+    key->expires = request.lifetime_ms() != 0;
     return {true, key->revision};
   }
 
@@ -138,7 +138,7 @@ class map_driver {
 
   kv::set_response answer(const kv::set_keeping_lifetime& request) {
     auto plain = static_cast<const kv::set_request&>(request);
-    if (const auto* key = present(request, false, true)) plain.expires_ms = key->expires ? 1 : 0;
+    if (const auto* key = present(request, false, true)) plain.expires = std::chrono::milliseconds(key->expires ? 1 : 0);
     return answer(plain);
   }
 

@@ -143,7 +143,7 @@ class expiry_load {
  public:
   bool step(client::client& db) {
     const auto key = "expiring-" + std::to_string(++made_);
-    if (!db.set({.key = key, .value = "v", .expires_ms = 100})) return false;
+    if (!db.set({.key = key, .value = "v", .expires = std::chrono::milliseconds(100)})) return false;
     const auto is_gone = [&] {
       const auto found = db.get(get_of(key));
       return found && !found->is_found;

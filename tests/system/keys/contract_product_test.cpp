@@ -160,7 +160,7 @@ class product {
               set.value = "new";
               set.if_absent = nx;
               set.if_present = xx;
-              set.expires_ms = ex;
+              set.expires = std::chrono::milliseconds(ex);
               auto what = std::string("set") + (nx ? " nx" : "") + (xx ? " xx" : "") + (ex != 0 ? " ex" : "");
               if (cmp != values.end()) {
                 set.if_value = shared_bytes(*cmp);
@@ -179,7 +179,7 @@ class product {
       add(from, kv::extend_request{"", space_, ms}, "extend " + std::to_string(ms));
       kv::set_request set;
       set.value = "";
-      set.expires_ms = ms;
+      set.expires = std::chrono::milliseconds(ms);
       add(from, set, "set '' ex " + std::to_string(ms));
     }
     add(from, kv::get_request{"", space_, std::nullopt}, "get");
@@ -191,7 +191,7 @@ class product {
   kv::operation set_to(const subject& s, const std::string& value, std::int64_t expires_ms = 0) const {
     auto set = testing::set_of(s.key, value);
     set.space = space_;
-    set.expires_ms = expires_ms;
+    set.expires = std::chrono::milliseconds(expires_ms);
     return set;
   }
 
@@ -335,7 +335,7 @@ void check_lists(client::client& connection, const channel& ask) {
     for (const auto& name : listed_names()) {
       kv::set_request set = testing::set_of(name, "of " + name);
       set.space = space;
-      if (name == "l/a/late") set.expires_ms = 1;
+      if (name == "l/a/late") set.expires = std::chrono::milliseconds(1);
       both(set);
     }
     both(kv::delete_request{"l/a/gone", space});

@@ -85,7 +85,7 @@ class comparison {
       if (condition == 1) set.if_present = true;
       if (condition == 2 || condition == 3) set.if_value = shared_bytes("v" + std::to_string(dice_.below(5)));
       if (condition == 3 || condition == 4) set.if_revision = static_cast<std::int64_t>(dice_.below(6)) - 1;
-      if (dice_.chance(1, 4)) set.expires_ms = 3'600'000;
+      if (dice_.chance(1, 4)) set.expires = std::chrono::milliseconds(3'600'000);
       return set;
     }
     if (pick < 60) return kv::get_request{key, space, std::nullopt};
@@ -172,7 +172,7 @@ class comparison {
     set.key = random_key(space);
     set.value = "short";
     set.space = space;
-    set.expires_ms = 5;
+    set.expires = std::chrono::milliseconds(5);
     start(set);
     settle();
     const auto is_gone = [&] {

@@ -35,7 +35,7 @@ kv::set_request expiring(const std::string& key, std::int64_t expires_ms, kv::du
   kv::set_request set;
   set.key = key;
   set.value = "v";
-  set.expires_ms = expires_ms;
+  set.expires = std::chrono::milliseconds(expires_ms);
   set.space = space;
   return set;
 }
@@ -105,7 +105,7 @@ CAF_TEST(a key is there until its moment and not after it) {
     // A machine that is held up lets the first moment pass before the key is extended: then it is set once more.
     const auto set_and_extend = [&](const std::string& key, std::int64_t expires_ms) {
       CAF_REQUIRE(connection.set(expiring(key, 150, space)).has_value());
-      return must(connection.extend({key, space, expires_ms})).is_extended;
+      return must(connection.extend({key, space, std::chrono::milliseconds(expires_ms)})).is_extended;
     };
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("longer", 3'600'000); }));
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("for-ever", 0); }));

@@ -94,7 +94,7 @@ class writer {
         return set(key_in(bucket), expiry_ms);
       case 4:
         // Not a change: watches see it when the key expires.
-        static_cast<void>(connection_.extend({.key = key_in(bucket, 1), .expires_ms = expiry_ms}));
+        static_cast<void>(connection_.extend({.key = key_in(bucket, 1), .expires = std::chrono::milliseconds(expiry_ms)}));
         return;
       default:
         return set(key_in(bucket), 0);
@@ -108,7 +108,7 @@ class writer {
 
   void set(const std::string& key, std::int64_t expires_ms) {
     const auto value = next_value();
-    const auto done = connection_.set({.key = key, .value = value, .expires_ms = expires_ms});
+    const auto done = connection_.set({.key = key, .value = value, .expires = std::chrono::milliseconds(expires_ms)});
     if (done)
       note({key, kv::change_kind::set, done->revision, value, done->modified});
     else if (is_outcome_unknown(done.error().code))

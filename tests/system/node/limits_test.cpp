@@ -85,7 +85,7 @@ void add_coordination_probes(std::vector<probe>& all) {
     all.push_back({"attach, " + what, kv::attach_request{{.key = "attached", .value = "v"}, session}, is_good, false});
   }
   all.push_back({"attach, session 0", kv::attach_request{{.key = "attached", .value = "v"}, {}}, false, false});
-  all.push_back({"attach, ex 1", kv::attach_request{{.key = "attached", .value = "v", .expires_ms = 1}, next_session()}, false});
+  all.push_back({"attach, ex 1", kv::attach_request{{.key = "attached", .value = "v", .expires = std::chrono::milliseconds(1)}, next_session()}, false});
 }
 
 std::vector<probe> probes(kv::durability space) {
@@ -143,9 +143,9 @@ std::vector<probe> probes(kv::durability space) {
                                                                                       {hundred_years_ms + 1, false}, {-1, false},
                                                                                       {number_max, false}, {number_min, false}}) {
     auto set = set_in(space, "expiry");
-    set.expires_ms = expires_ms;
+    set.expires = std::chrono::milliseconds(expires_ms);
     all.push_back({"set ex " + std::to_string(expires_ms), set, is_good});
-    all.push_back({"extend " + std::to_string(expires_ms), kv::extend_request{"expiry", space, expires_ms}, is_good});
+    all.push_back({"extend " + std::to_string(expires_ms), kv::extend_request{"expiry", space, std::chrono::milliseconds(expires_ms)}, is_good});
   }
   for (const auto& [revision, is_good] : std::vector<std::pair<std::int64_t, bool>>{{-1, true}, {0, true}, {number_max, true},
                                                                                     {-2, false}, {number_min, false}}) {

@@ -365,7 +365,7 @@ CAF_TEST(a script and a list of operations can require a lock) {
 CAF_TEST(a script can keep the expiry and the session of a key) {
   on_both([](client::client& db) {
     CAF_REQUIRE(db.session().set({.key = "kept/own", .value = "1"}).has_value());
-    CAF_REQUIRE(db.set({.key = "kept/timed", .value = "1", .expires_ms = 3'600'000}).has_value());
+    CAF_REQUIRE(db.set({.key = "kept/timed", .value = "1", .expires = std::chrono::milliseconds(3'600'000)}).has_value());
     const auto expiry = db.get({.key = "kept/timed"}).value().expires_at_ms;
     CAF_CHECK_EQUAL(run(db,
                         "SET 'kept/own' 2 KEEPTTL ADD 'kept/own' 1 SET 'kept/timed' 2 KEEPTTL EX 1s SET 'kept/new' 2 KEEPTTL "

@@ -96,7 +96,7 @@ CAF_TEST(one shot operations) {
                                   .if_present = true,
                                   .if_value = shared_bytes(),
                                   .if_revision = -1,
-                                  .expires_ms = 10'000}});
+                                  .expires = std::chrono::milliseconds(10'000)}});
   check_one_shot({"--get", "k"}, {"get", "k", kv::get_request{.key = "k"}});
   check_one_shot({"--get", "k", "--at", "-5"}, {"get", "k", kv::get_request{.key = "k", .at_revision = -5}});
   check_one_shot({"--exists", "k", "--ephemeral"}, {"eexists", "k", kv::exists_request{.key = "k", .space = ephemeral}});
@@ -105,7 +105,7 @@ CAF_TEST(one shot operations) {
   check_one_shot({"--delete", "k", "--cmp", "v", "--cmprev", "3"},
                  {"delete", "k", kv::delete_request{.key = "k", .if_value = shared_bytes("v"), .if_revision = 3}});
   check_one_shot({"--extend", "k", "--expires", "5s", "--cmp", "v", "--cmprev", "3"},
-                 {"extend", "k", kv::extend_request{.key = "k", .expires_ms = 5000, .if_value = shared_bytes("v"), .if_revision = 3}});
+                 {"extend", "k", kv::extend_request{.key = "k", .expires = std::chrono::milliseconds(5000), .if_value = shared_bytes("v"), .if_revision = 3}});
   check_one_shot({"--get-by-bucket", "b"}, {"get by bucket", {}, kv::list_command{.prefix_or_bucket = "b"}});
   check_one_shot({"--get-by-prefix", "b"}, {"get by prefix", {}, kv::list_command{.prefix_or_bucket = "b"}});
   check_one_shot({"--scan-by-prefix", "p", "--ephemeral"},
@@ -157,7 +157,7 @@ CAF_TEST(an operators command may stand behind the options) {
 CAF_TEST(every command may stand there as plain words) {
   check_one_shot({"get", "foo"}, {"get", "foo", kv::get_request{.key = "foo"}});
   check_one_shot({"set", "greeting", "hello \"world\"\n", "ex", "60s"},
-                 {"set", "greeting", kv::set_request{.key = "greeting", .value = "hello \"world\"\n", .expires_ms = 60'000}});
+                 {"set", "greeting", kv::set_request{.key = "greeting", .value = "hello \"world\"\n", .expires = std::chrono::milliseconds(60'000)}});
   check_one_shot({"set", "cert", "-----BEGIN"}, {"set", "cert", kv::set_request{.key = "cert", .value = "-----BEGIN"}});
   check_one_shot({"delete", "user#42"}, {"delete", "user#42", kv::delete_request{.key = "user#42"}});
   check_one_shot({"get foo at 3"}, {"get", "foo", kv::get_request{.key = "foo", .at_revision = 3}});

@@ -390,7 +390,7 @@ CAF_TEST(what is given to the commit goes with it in its order) {
   exchange(t, get("a"), kv::get_response{});
   t.set_at_commit(set("b"));
   t.erase_at_commit({.key = "c"});
-  t.extend_at_commit({.key = "b", .expires_ms = 5});
+  t.extend_at_commit({.key = "b", .expires = std::chrono::milliseconds(5)});
   CAF_CHECK(channel->waiting.empty());
   const auto last = exchange(t, kv::commit_step{}, kv::commit_response{timestamp{9}});
   CAF_CHECK_EQUAL(last.number, 2u);

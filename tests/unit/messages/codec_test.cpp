@@ -66,7 +66,7 @@ client_requests sample_requests() {
   set.value = "v";
   set.if_value = shared_bytes("old");
   set.if_revision = -1;
-  set.expires_ms = 1500;
+  set.expires = std::chrono::milliseconds(1500);
   body.requests.push_back({5, timestamp{70}, 4, 1, 900, term_id{3}, set});
   kv::get_request get;
   get.key = "k";
@@ -384,7 +384,7 @@ CAF_TEST(the bytes of each record are what they were) {
                   "010a");
   const auto step_of = [](const kv::transaction_step& step, format_level level = 1) { return hex(encode(step, level)); };
   CAF_CHECK_EQUAL(step_of(kv::delete_request{.key = "l", .if_revision = 3}, 3), "0301016c00000106");
-  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .expires_ms = 300, .if_value = "v"}, 3), "0401016c00d80401017600");
+  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .expires = std::chrono::milliseconds(300), .if_value = "v"}, 3), "0401016c00d80401017600");
   CAF_CHECK_EQUAL(step_of(kv::add_request{.key = "l", .amount = -5, .max = 100}, 3), "0b00016c000901c801");
   CAF_CHECK_EQUAL(step_of(kv::several_step{{kv::get_request{.key = "k"}, kv::wanted_lock{.key = "l"}}}), "0900020100016b000000050000016c02");
   CAF_CHECK_EQUAL(step_of(kv::write_and_commit_step{{kv::set_request{.key = "k", .value = "v"}, kv::delete_request{.key = "l"}}}), "0a00020000016b01760000000000000100016c00");
@@ -644,9 +644,9 @@ CAF_TEST(grown classes end in what is new) {
   check_round_trip(written);
   // A duration travels as the number of milliseconds.
   const kv::set_request with_duration{.key = "k", .value = "v", .expires = std::chrono::seconds(60)};
-  CAF_CHECK_EQUAL(hex(encode(with_duration)), hex(encode(kv::set_request{.key = "k", .value = "v", .expires_ms = 60'000})));
-  CAF_CHECK(decode<kv::set_request>(encode(with_duration)).value() == (kv::set_request{.key = "k", .value = "v", .expires_ms = 60'000}));
-  CAF_CHECK_EQUAL(hex(encode(kv::extend_request{.key = "k", .expires = std::chrono::minutes(1)})), hex(encode(kv::extend_request{.key = "k", .expires_ms = 60'000})));
+  CAF_CHECK_EQUAL(hex(encode(with_duration)), hex(encode(kv::set_request{.key = "k", .value = "v", .expires = std::chrono::milliseconds(60'000)})));
+  CAF_CHECK(decode<kv::set_request>(encode(with_duration)).value() == (kv::set_request{.key = "k", .value = "v", .expires = std::chrono::milliseconds(60'000)}));
+  CAF_CHECK_EQUAL(hex(encode(kv::extend_request{.key = "k", .expires = std::chrono::minutes(1)})), hex(encode(kv::extend_request{.key = "k", .expires = std::chrono::milliseconds(60'000)})));
   const auto asked = sample_requests().requests[1];
   check_of_level_5(asked, "00");
   auto passed_on = asked;

@@ -48,8 +48,8 @@ struct fixture {
     id.map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}}, 2, 2);
     id.newest = id.map;
     auto opened = persistence::data_directory::open(path(), id, fail);
-    if (const auto* failure = std::get_if<persistence::open_failure>(&opened)) CAF_FAIL(failure->message);
-    directory = std::move(std::get<std::unique_ptr<persistence::data_directory>>(opened));
+    if (!opened) CAF_FAIL(opened.error().message);
+    directory = std::move(opened.value());
     // Partition 1 has an entry in its own log, and has left that.
     write(p1, term_id{4}, {no_op, messages::encode(batch_of("a", "1")), replica::leave_payload()});
   }
@@ -74,8 +74,8 @@ struct fixture {
   raft::log_position end() {
     directory.reset();
     auto opened = node::stopped_node::open(path());
-    if (const auto* failure = std::get_if<node::start_failure>(&opened)) CAF_FAIL(failure->message);
-    const auto& stopped = std::get<std::unique_ptr<node::stopped_node>>(opened);
+    if (!opened) CAF_FAIL(opened.error().message);
+    const auto& stopped = opened.value();
     CAF_REQUIRE_EQUAL(stopped->partitions().size(), 2u);
     return stopped->partitions()[1].end;
   }
@@ -119,9 +119,9 @@ CAF_TEST(entries of a partition that the node no longer has do not block others)
   CAF_REQUIRE(!directory->log()->record_replica(p1, false));
   directory.reset();
   const auto opened = node::stopped_node::open(path());
-  if (const auto* failure = std::get_if<node::start_failure>(&opened)) CAF_FAIL(failure->message);
+  if (!opened) CAF_FAIL(opened.error().message);
   std::string keys;
-  const auto& stopped = std::get<std::unique_ptr<node::stopped_node>>(opened);
+  const auto& stopped = opened.value();
   CAF_CHECK(!stopped->read([&](std::string_view key, const kv::version&) {
     keys += key;
     return true;
@@ -159,7 +159,7 @@ CAF_TEST(a damaged note of where a partition is counts even if no entry is left 
   CAF_REQUIRE(!directory->data()->write(*batch, persistence::sync::no) && !directory->data()->flush());
   directory.reset();
   const auto opened = node::stopped_node::open(path());
-  const auto* failure = std::get_if<node::start_failure>(&opened);
+  const auto* failure = opened ? nullptr : &opened.error();
   CAF_CHECK(failure != nullptr && failure->message.contains("__kahuna:left:1"));
 }
 

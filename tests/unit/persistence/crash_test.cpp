@@ -31,8 +31,8 @@ identity some_identity() {
 
 std::unique_ptr<data_directory> open_directory(const std::string& path) {
   auto result = data_directory::open(path, some_identity(), [](const error&) { std::abort(); });
-  if (auto* failure = std::get_if<open_failure>(&result)) CAF_FAIL(failure->message);
-  return std::move(std::get<std::unique_ptr<data_directory>>(result));
+  if (!result) CAF_FAIL(result.error().message);
+  return std::move(result.value());
 }
 
 raft::log_entry entry(std::uint64_t index) {

@@ -36,15 +36,15 @@ struct fixture {
   }
   std::unique_ptr<data_directory> opened() {
     auto result = open();
-    if (const auto* failure = std::get_if<open_failure>(&result)) CAF_FAIL(failure->message);
-    return std::move(std::get<std::unique_ptr<data_directory>>(result));
+    if (!result) CAF_FAIL(result.error().message);
+    return std::move(result.value());
   }
 
   // "new", "known", "usage: …" or "damage: …"
   std::string look() const {
     const auto result = data_directory::inspect(path());
-    if (const auto* failure = std::get_if<open_failure>(&result)) return (failure->is_damage ? "damage: " : "usage: ") + failure->message;
-    return std::get<std::optional<identity>>(result) ? "known" : "new";
+    if (!result) return (result.error().is_damage ? "damage: " : "usage: ") + result.error().message;
+    return result.value() ? "known" : "new";
   }
 
   void write_file(const std::string& name, const std::string& bytes) { std::ofstream(path() + '/' + name, std::ios::binary) << bytes; }
@@ -63,8 +63,8 @@ CAF_TEST(damaged data is put aside as a whole and its place is free) {
   CAF_CHECK_EQUAL(look(), "new");
   const auto aside = path() + '/' + data_directory::damaged_name;
   const auto inspected = data_directory::inspect(aside);
-  CAF_REQUIRE(std::get<std::optional<identity>>(inspected).has_value());
-  CAF_CHECK_EQUAL(std::get<std::optional<identity>>(inspected)->incarnation, 42u);
+  CAF_REQUIRE(inspected.value().has_value());
+  CAF_CHECK_EQUAL(inspected.value()->incarnation, 42u);
   // The new data stays when the old goes.
   id.incarnation = 43;
   opened();
@@ -81,7 +81,7 @@ CAF_TEST(five members have memtables of different sizes within the bounds of mem
     for (id.node = node_id{1}; id.node <= node_id{5}; ++id.node) {
       fs::remove_all(path());
       const auto made = data_directory::open(path(), id, {}, reserve, nullptr, {}, {}, {.write_buffer_bytes = memtable});
-      sizes.insert(std::get<std::unique_ptr<data_directory>>(made)->memtable_bytes());
+      sizes.insert(made.value()->memtable_bytes());
     }
     CAF_CHECK_EQUAL(sizes.size(), 5u);
     CAF_CHECK_EQUAL(*sizes.begin(), mib / 4 * 3);
@@ -112,7 +112,7 @@ CAF_TEST(small memtables leave no more dropped entries in the log than large one
   // With this reserve, a node keeps 2 MiB of entries, and may have memtables of 1 MiB.
   constexpr std::uint64_t mib = 1 << 20, entry_bytes = 16 << 10, kept = 2 * mib / entry_bytes;
   const auto made = data_directory::open(path(), id, {}, 32 * mib, nullptr, {}, {}, {.write_buffer_bytes = mib / 8});
-  const auto& files = *std::get<std::unique_ptr<data_directory>>(made);
+  const auto& files = *made.value();
   files.room()->allow(10'000 * mib, mib);
   for (std::uint64_t index = 1; index <= 6 * kept; ++index) {
     raft::log_write write;
@@ -179,7 +179,7 @@ CAF_TEST(the newest map is kept beside the one of the start) {
     const auto made = opened();
     CAF_REQUIRE(!made->remember(newest));
   }
-  const auto found = std::get<std::optional<identity>>(data_directory::inspect(path()));
+  const auto found = data_directory::inspect(path()).value();
   CAF_REQUIRE(found.has_value());
   CAF_CHECK(found->map == id.map);
   CAF_CHECK(found->newest == newest);
@@ -190,7 +190,7 @@ CAF_TEST(the newest map is kept beside the one of the start) {
     ++newest.version;
     CAF_REQUIRE(!again->remember(newest));
   }
-  CAF_CHECK(std::get<std::optional<identity>>(data_directory::inspect(path()))->newest == newest);
+  CAF_CHECK(data_directory::inspect(path()).value()->newest == newest);
 }
 
 CAF_TEST(the record of users and rights is kept for its owner alone) {
@@ -222,8 +222,8 @@ CAF_TEST(an identity of before there were changes is read) {
   seal("identity", record);
   write_file("identity", record);
   const auto looked = data_directory::inspect(path());
-  if (const auto* failure = std::get_if<open_failure>(&looked)) CAF_FAIL(failure->message);
-  const auto& found = std::get<std::optional<identity>>(looked);
+  if (!looked) CAF_FAIL(looked.error().message);
+  const auto& found = looked.value();
   CAF_REQUIRE(found.has_value());
   CAF_CHECK_EQUAL(found->incarnation, 42u);
   CAF_CHECK(found->is_founder);
@@ -240,7 +240,7 @@ CAF_TEST(what was made is known and keeps what was written) {
     CAF_REQUIRE(!made->log()->commit());
   }
   CAF_CHECK_EQUAL(look(), "known");
-  const auto found = std::get<std::optional<identity>>(data_directory::inspect(path()));
+  const auto found = data_directory::inspect(path()).value();
   CAF_REQUIRE(found.has_value());
   CAF_CHECK_EQUAL(found->incarnation, 42u);
   CAF_CHECK(found->map == id.map);
@@ -250,7 +250,7 @@ CAF_TEST(what was made is known and keeps what was written) {
 
 CAF_TEST(only a directory whose node never voted is given up) {
   const auto give_up = [&] {
-    return std::get<bool>(data_directory::give_up_unused(path(), id, [](const error& e) { CAF_FAIL(e.message); }));
+    return data_directory::give_up_unused(path(), id, [](const error& e) { CAF_FAIL(e.message); }).value();
   };
   static_cast<void>(opened());
   CAF_CHECK(give_up());
@@ -297,18 +297,18 @@ CAF_TEST(a damaged last batch is refused where it was synced) {
       std::ofstream(file.path(), std::ios::binary) << bytes;
     }
     const auto again = open();
-    CAF_CHECK_EQUAL(std::holds_alternative<open_failure>(again), is_noted);
+    CAF_CHECK_EQUAL(!again.has_value(), is_noted);
     if (is_noted)
-      CAF_CHECK(std::get<open_failure>(again).is_damage);
+      CAF_CHECK(again.error().is_damage);
     else
-      CAF_CHECK((std::get<std::unique_ptr<data_directory>>(again)->log()->load(partition_id{0}, {})->state == raft::hard_state{term_id{5}, node_id{2}}));
+      CAF_CHECK((again.value()->log()->load(partition_id{0}, {})->state == raft::hard_state{term_id{5}, node_id{2}}));
   }
 }
 
 CAF_TEST(one node at a time) {
   const auto first = opened();
   const auto second = open();
-  const auto* refused = std::get_if<open_failure>(&second);
+  const auto* refused = second ? nullptr : &second.error();
   CAF_REQUIRE(refused != nullptr);
   CAF_CHECK(!refused->is_damage);
   CAF_CHECK(refused->message.find("another node runs") != std::string::npos);
@@ -318,7 +318,7 @@ CAF_TEST(foreign directories and files are refused and left alone) {
   fs::create_directory(path());
   write_file("thesis.txt", "precious");
   CAF_CHECK(look().find("usage: ") == 0);
-  CAF_CHECK(std::holds_alternative<open_failure>(open()));
+  CAF_CHECK(!open().has_value());
   CAF_CHECK_EQUAL(kahuna::testing::read_file(path() + "/thesis.txt"), "precious");
   fs::remove_all(path());
   std::ofstream(path()) << "a file";
@@ -366,7 +366,7 @@ CAF_TEST(a map of a newer format level is kept next to an identity that older pr
   CAF_CHECK_EQUAL(found->format_version, 2u);
   CAF_CHECK_EQUAL(bytes, encode_record("identity", *found, 1));
   const auto looked = data_directory::inspect(path());
-  CAF_CHECK(std::get<std::optional<identity>>(looked)->newest == newest);
+  CAF_CHECK(looked.value()->newest == newest);
   directory.reset();
   const auto map = kahuna::testing::read_file(path() + "/newest-map");
   write_file("newest-map", map.substr(1));
@@ -378,7 +378,7 @@ CAF_TEST(a map of a newer format level is kept next to an identity that older pr
 CAF_TEST(a file system of its own may be the data directory) {
   fs::create_directories(path() + "/lost+found");
   opened().reset();
-  CAF_CHECK(std::get<std::optional<identity>>(data_directory::inspect(path())).has_value());
+  CAF_CHECK(data_directory::inspect(path()).value().has_value());
 }
 
 CAF_TEST(a part that is gone is damage) {
@@ -388,7 +388,7 @@ CAF_TEST(a part that is gone is damage) {
     opened().reset();
     fs::remove_all(path() + '/' + part);
     const auto result = open();
-    const auto* failure = std::get_if<open_failure>(&result);
+    const auto* failure = result ? nullptr : &result.error();
     CAF_REQUIRE(failure != nullptr);
     CAF_CHECK(failure->is_damage);
     CAF_CHECK(failure->message.find(part) != std::string::npos);

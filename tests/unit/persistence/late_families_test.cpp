@@ -94,14 +94,14 @@ CAF_TEST(data of older levels gets a list of changes that begins after it) {
     CAF_REQUIRE_EQUAL(unpacked.status, 0);
     const auto path = (directory.path() / "data").string();
     auto looked = data_directory::inspect(path);
-    if (const auto* failure = std::get_if<open_failure>(&looked)) CAF_FAIL(failure->message);
-    const auto known = std::get<std::optional<identity>>(looked);
+    if (!looked) CAF_FAIL(looked.error().message);
+    const auto known = looked.value();
     CAF_REQUIRE(known.has_value());
     timestamp last;
     for (int times = 0; times < 2; ++times) {
       auto result = data_directory::open(path, *known, [](const error& e) { CAF_FAIL(e.message); });
-      if (const auto* failure = std::get_if<open_failure>(&result)) CAF_FAIL(failure->message);
-      const auto& here = std::get<std::unique_ptr<data_directory>>(result);
+      if (!result) CAF_FAIL(result.error().message);
+      const auto& here = result.value();
       for (std::uint32_t id = 0; id < known->newest.partitions; ++id) {
         const auto opened = data_store::open(here->data(), partition_id{id}, [](const error& e) { CAF_FAIL(e.message); });
         if (!opened) CAF_FAIL(opened.error().message);

@@ -82,9 +82,9 @@ void watch_client::write() {
   if (kind < 2)
     op = kv::delete_request{.key = key};
   else if (kind < 4)
-    op = kv::extend_request{.key = key, .expires_ms = length_ms};
+    op = kv::extend_request{.key = key, .expires = std::chrono::milliseconds(length_ms)};
   else
-    op = kv::set_request{.key = key, .value = std::to_string(w.now()), .expires_ms = kind < 8 ? length_ms : 0};
+    op = kv::set_request{.key = key, .value = std::to_string(w.now()), .expires = std::chrono::milliseconds(kind < 8 ? length_ms : 0)};
   ask(std::move(op), timeout_of_watch_us, [this](const outcome&) { rest(); });
 }
 

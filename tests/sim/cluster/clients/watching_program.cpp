@@ -176,12 +176,12 @@ void ephemeral_writer::begin_work() {
   if (kind < 2)
     op = kv::delete_request{.key = key, .space = space};
   else if (kind < 4)
-    op = kv::extend_request{.key = key, .space = space, .expires_ms = length_ms};
+    op = kv::extend_request{.key = key, .space = space, .expires = std::chrono::milliseconds(length_ms)};
   else
     op = kv::set_request{.key = key,
                          .value = std::to_string(w.now()) + " by " + std::to_string(id_),
                          .space = space,
-                         .expires_ms = kind < 8 ? length_ms : 0};
+                         .expires = std::chrono::milliseconds(kind < 8 ? length_ms : 0)};
   ask(std::move(op), timeout_of_writer_us, [this](const outcome&) { rest(); });
 }
 

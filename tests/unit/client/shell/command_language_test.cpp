@@ -116,14 +116,14 @@ CAF_TEST(set and its conditions) {
       {"set a 1 cmp 'x y'", on_key("set", "a", set_request{.key = "a", .value = "1", .if_value = "x y"})},
       {"set a 1 cmp ''", on_key("set", "a", set_request{.key = "a", .value = "1", .if_value = ""})},
       {"set a 1 cmprev -1", on_key("set", "a", set_request{.key = "a", .value = "1", .if_revision = -1})},
-      {"set a 1 ex 10000", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 10'000})},
-      {"set a 1 ex 60s", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 60'000})},
-      {"set a 1 EX 1H30m", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 5'400'000})},
-      {"set a 1 px 500", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 500})},
-      {"set a 1 ex -5", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = -5})},
+      {"set a 1 ex 10000", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(10'000)})},
+      {"set a 1 ex 60s", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(60'000)})},
+      {"set a 1 EX 1H30m", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(5'400'000)})},
+      {"set a 1 px 500", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(500)})},
+      {"set a 1 ex -5", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(-5)})},
       {"set a 1 ex 9 cmprev 0 cmp 2 xx",
        on_key("set", "a",
-              set_request{.key = "a", .value = "1", .if_present = true, .if_value = "2", .if_revision = 0, .expires_ms = 9})},
+              set_request{.key = "a", .value = "1", .if_present = true, .if_value = "2", .if_revision = 0, .expires = std::chrono::milliseconds(9)})},
       {"set a 1 cmprev 9223372036854775807",
        on_key("set", "a", set_request{.key = "a", .value = "1", .if_revision = INT64_MAX})},
       {"set a 1 cmprev -9223372036854775808",
@@ -300,11 +300,11 @@ CAF_TEST(reads deletions and extensions) {
       {"edelete a", on_key("edelete", "a", delete_request{.key = "a", .space = ephemeral})},
       {"delete a cmprev 3 CMP 'old'", on_key("delete", "a", delete_request{.key = "a", .if_value = "old", .if_revision = 3})},
       {"delete cmp", on_key("delete", "cmp", delete_request{.key = "cmp"})},
-      {"eextend a 5s cmp b", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .expires_ms = 5000, .if_value = "b"})},
+      {"eextend a 5s cmp b", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .expires = std::chrono::milliseconds(5000), .if_value = "b"})},
       {"add a 1", on_key("add", "a", add_request{.key = "a", .amount = 1})},
       {"eadd a -5 max 9", on_key("eadd", "a", add_request{.key = "a", .space = ephemeral, .amount = -5, .max = 9})},
       {"extend a 0", on_key("extend", "a", extend_request{.key = "a"})},
-      {"eextend a 5000", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .expires_ms = 5000})},
+      {"eextend a 5000", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .expires = std::chrono::milliseconds(5000)})},
   });
 }
 
@@ -576,8 +576,8 @@ CAF_TEST(statements written at random are read back) {
       options.push_back(draw_case("cmprev", dice) + blanks(dice) + std::to_string(*request.if_revision));
     }
     if (dice.chance(1, 3)) {
-      request.expires_ms = static_cast<std::int64_t>(dice.below(1'000'000));
-      options.push_back(draw_case("ex", dice) + blanks(dice) + std::to_string(request.expires_ms));
+      request.expires = std::chrono::milliseconds(dice.below(1'000'000));
+      options.push_back(draw_case("ex", dice) + blanks(dice) + std::to_string(request.lifetime_ms()));
     }
     std::string line = draw_case("set", dice) + blanks(dice) + write_quoted(request.key, dice) + blanks(dice) +
                        write_quoted(request.value.view(), dice);

@@ -19,9 +19,9 @@ transaction_request step_of(transaction_step step, std::uint32_t number = 2, std
 
 // Leaders of different releases compare digests, so these numbers never change.
 CAF_TEST(digests are the same in every release) {
-  const std::vector<operation> samples{set_request{.key = "k", .value = "v", .if_revision = 3, .expires_ms = 5},
+  const std::vector<operation> samples{set_request{.key = "k", .value = "v", .if_revision = 3, .expires = std::chrono::milliseconds(5)},
                                        delete_request{.key = "k", .if_value = "v"},
-                                       extend_request{.key = "k", .expires_ms = 5},
+                                       extend_request{.key = "k", .expires = std::chrono::milliseconds(5)},
                                        add_request{.key = "k", .amount = -5, .max = 3},
                                        attach_request{{.key = "k", .value = "v"}, {7, 1000, {}}},
                                        release_request{lock_key("l"), timestamp{9}},
@@ -50,7 +50,7 @@ CAF_TEST(requests that differ in one field have different digests) {
                                    set_request{.key = "k", .value = "v", .space = durability::ephemeral},
                                    set_request{.key = "k", .value = "v", .if_absent = true},
                                    set_request{.key = "k", .value = "v", .if_value = ""},
-                                   set_request{.key = "k", .value = "v", .expires_ms = 1},
+                                   set_request{.key = "k", .value = "v", .expires = std::chrono::milliseconds(1)},
                                    set_request{.key = "k", .value = "v", .restored = restored_version{}},
                                    delete_request{.key = "k"},
                                    delete_request{.key = "k", .if_revision = 0},
@@ -69,7 +69,7 @@ CAF_TEST(what may differ between the tries of a request is not in its digest) {
   auto optimistic = step_of(commit_step{});
   optimistic.transaction.locking = locking_mode::optimistic;
   CAF_CHECK_EQUAL(digest_of(optimistic), digest_of(step_of(commit_step{})));
-  CAF_CHECK_EQUAL(digest_of(set_request{.key = "k", .expires_ms = 5}),
+  CAF_CHECK_EQUAL(digest_of(set_request{.key = "k", .expires = std::chrono::milliseconds(5)}),
                   digest_of(set_request{.key = "k", .expires = std::chrono::milliseconds(5)}));
   CAF_CHECK_EQUAL(digest_of(get_request{.key = "k"}), 0u);
 }

@@ -96,9 +96,9 @@ CAF_TEST(a statement becomes its request) {
                             .if_present = true,
                             .if_value = "x",
                             .if_revision = 3,
-                            .expires_ms = 60};
+                            .expires = std::chrono::milliseconds(60)};
   CAF_CHECK(first_request<kv::set_request>("ESET k 1 CMPREV '3' NOREV EX 2 * 30.0 XX CMP 'x'") == set);
-  CAF_CHECK_EQUAL(first_request<kv::extend_request>("EXTEND k 1 + 1").expires_ms, 2);
+  CAF_CHECK_EQUAL(first_request<kv::extend_request>("EXTEND k 1 + 1").lifetime_ms(), 2);
   CAF_CHECK(first_request<kv::get_request>("GET k AT 1 + 1").at_revision == 2);
   CAF_CHECK(first_request<kv::get_request>("EXISTS k AT 0").at_revision == 0);
   CAF_CHECK(first_request<kv::exists_request>("EXISTS k AS OF 5").as_of == kv::moment_of(5));

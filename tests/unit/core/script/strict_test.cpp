@@ -103,7 +103,7 @@ CAF_TEST(times) {
   for (const std::string expiry : {"1m", "@time", "60000", "3600 + 56400"}) {
     const auto ran = drive("STRICT SET a 1 EX " + expiry, {{"time", "1m"}});
     CAF_REQUIRE(ran.response.is_done());
-    CAF_CHECK_EQUAL(std::get<kv::set_request>(ran.requests.at(0)).expires_ms, 60'000);
+    CAF_CHECK_EQUAL(std::get<kv::set_request>(ran.requests.at(0)).lifetime_ms(), 60'000);
   }
 }
 

@@ -53,7 +53,7 @@ void check_set(const state& s, const set_request& request) {
   CAF_CHECK(decision.effect->value == request.value);
   CAF_CHECK(!decision.effect->is_tombstone);
   CAF_CHECK(decision.effect->created == now);
-  CAF_CHECK_EQUAL(decision.effect->expires_at_ms, request.expires_ms == 0 ? 0 : now_ms + static_cast<std::uint64_t>(request.expires_ms));
+  CAF_CHECK_EQUAL(decision.effect->expires_at_ms, request.lifetime_ms() == 0 ? 0 : now_ms + static_cast<std::uint64_t>(request.lifetime_ms()));
 }
 
 void check_not_set(const state& s, const set_request& request) {
@@ -70,7 +70,7 @@ CAF_TEST(set without conditions always sets) {
     check_set(s, set("new"));
     check_set(s, set(""));
     auto with_expiry = set("new");
-    with_expiry.expires_ms = 500;
+    with_expiry.expires = std::chrono::milliseconds(500);
     check_set(s, with_expiry);
   }
 }
@@ -193,7 +193,7 @@ CAF_TEST(extend moves the expiry and nothing else) {
     for (const std::int64_t ms : {0, 250}) {
       extend_request request;
       request.key = "k";
-      request.expires_ms = ms;
+      request.expires = std::chrono::milliseconds(ms);
       const auto decision = evaluate(request, s.newest, now);
       CAF_CHECK_EQUAL(decision.response.is_extended, s.is_live);
       CAF_CHECK_EQUAL(decision.response.revision, s.is_live ? s.last_revision : -1);
@@ -223,10 +223,10 @@ CAF_TEST(delete and extend are done only where their conditions hold) {
     check(s, delete_request{.if_revision = s.last_revision + 1}, false);
     check(s, delete_request{.if_revision = -1}, false);
     check(s, delete_request{.if_value = "w", .if_revision = s.last_revision}, false);
-    check(s, extend_request{.expires_ms = 5, .if_value = "v"}, s.is_live);
-    check(s, extend_request{.expires_ms = 5, .if_value = "w"}, false);
-    check(s, extend_request{.expires_ms = 5, .if_revision = s.last_revision}, s.is_live);
-    check(s, extend_request{.expires_ms = 5, .if_value = "v", .if_revision = s.last_revision + 1}, false);
+    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "v"}, s.is_live);
+    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "w"}, false);
+    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_revision = s.last_revision}, s.is_live);
+    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "v", .if_revision = s.last_revision + 1}, false);
   }
 }
 
@@ -319,7 +319,7 @@ CAF_TEST(bad requests are refused with a reason) {
   request = with_key("k");
   request.expires = std::chrono::hours(24 * 365);
   CAF_CHECK_EQUAL(reason_of(request), "fine");
-  request.expires_ms = 1;
+  request.expires = std::chrono::milliseconds(1);
   CAF_CHECK_EQUAL(reason_of(request), "expires and expires_ms contradict each other; give one of them");
   CAF_CHECK(reason_of(set_request{.key = "k", .expires = std::chrono::milliseconds(-1)}).find("out of range") != std::string::npos);
   CAF_CHECK(reason_of(extend_request{.key = "k", .expires = std::chrono::hours(24 * 366 * 100)}).find("out of range") != std::string::npos);
@@ -336,14 +336,14 @@ CAF_TEST(bad requests are refused with a reason) {
   CAF_CHECK(reason_of(extend_request{.key = "k", .if_value = std::string(17, 'v')}).find("17") != std::string::npos);
   for (const std::int64_t ms : {std::int64_t{-1}, expires_ms_max + 1}) {
     request = with_key("k");
-    request.expires_ms = ms;
+    request.expires = std::chrono::milliseconds(ms);
     CAF_CHECK(reason_of(request).find("expiry") != std::string::npos);
     extend_request extend;
     extend.key = "k";
-    extend.expires_ms = ms;
+    extend.expires = std::chrono::milliseconds(ms);
     CAF_CHECK(reason_of(extend).find("expiry") != std::string::npos);
   }
-  request.expires_ms = expires_ms_max;
+  request.expires = std::chrono::milliseconds(expires_ms_max);
   CAF_CHECK_EQUAL(reason_of(request), "fine");
 
   get_request get;

@@ -265,7 +265,7 @@ CAF_TEST(a restore loads none of the values that it replaces) {
 
 CAF_TEST(an expired key is found absent without its value) {
   step(sweep{timestamp_at(wall), {}});
-  ask(set_request{.key = "b/1000", .value = std::string(300'000, 'v'), .expires_ms = 10});
+  ask(set_request{.key = "b/1000", .value = std::string(300'000, 'v'), .expires = std::chrono::milliseconds(10)});
   commit();
   wall += 20;
   ask(set("other", "v"));

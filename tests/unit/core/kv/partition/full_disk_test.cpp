@@ -34,7 +34,7 @@ struct fixture : partition_fixture {
   static operation extending(const std::string& key, std::int64_t expires_ms) {
     extend_request request;
     request.key = key;
-    request.expires_ms = expires_ms;
+    request.expires = std::chrono::milliseconds(expires_ms);
     return request;
   }
 

@@ -55,7 +55,7 @@ CAF_TEST(what other partitions hold counts too) {
 }
 
 CAF_TEST(small requests with large effects are bounded) {
-  const auto admitted = admitted_of(100, extend_request{.key = "large", .expires_ms = 60'000});
+  const auto admitted = admitted_of(100, extend_request{.key = "large", .expires = std::chrono::milliseconds(60'000)});
   CAF_CHECK(admitted >= 4 && admitted <= 8);
 }
 

@@ -158,7 +158,7 @@ struct partition_fixture {
     set_request request;
     request.key = key;
     request.value = value;
-    request.expires_ms = expires_ms;
+    request.expires = std::chrono::milliseconds(expires_ms);
     return request;
   }
   static operation conditional(const std::string& key, const std::string& value, bool xx) {

@@ -134,7 +134,7 @@ CAF_TEST(that a key is gone which a promise has seen live is told once the outco
   set_request expiring;
   expiring.key = "b/k";
   expiring.value = "v";
-  expiring.expires_ms = 1'000;
+  expiring.expires = std::chrono::milliseconds(1'000);
   ask(expiring);
   commit();
   const auto modified = store->latest("b/k")->value().modified;

@@ -167,7 +167,7 @@ CAF_TEST(a key that a transaction only adds to stays in its session) {
   };
   const add_request add{.key = key};
   const set_request set{.key = key, .value = "7"};
-  const extend_request extend{.key = key, .expires_ms = 1'000};
+  const extend_request extend{.key = key, .expires = std::chrono::milliseconds(1'000)};
   CAF_CHECK(keeps({add}));
   CAF_CHECK(keeps({add, add}));
   CAF_CHECK(keeps({extend, add}));

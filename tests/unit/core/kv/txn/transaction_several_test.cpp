@@ -322,7 +322,7 @@ CAF_TEST(to delete what is not there refuses nothing and to extend it does) {
   ++header.id.number;
   number = 0;
   heard = 0;
-  const auto extended = ask(write_and_commit_step{{extend_request{.key = keys[0], .expires_ms = 5}}});
+  const auto extended = ask(write_and_commit_step{{extend_request{.key = keys[0], .expires = std::chrono::milliseconds(5)}}});
   find(keys[0], std::nullopt);
   vote_yes<participant_validate>();
   look_up(transaction_state::aborted);
