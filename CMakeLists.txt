@@ -37,7 +37,10 @@ set(kahuna_cmake ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 include(${kahuna_cmake}/client_dependencies.cmake)
+# Only the library's sources include these, so the programs that link it do not need them.
 kahuna_import(kahuna::xxhash xxhash.h)
+kahuna_import(kahuna::utfcpp utf8.h FOLDER utf8cpp)
+kahuna_import(kahuna::boost_text boost/locale/encoding_utf.hpp)
 if(PROJECT_IS_TOP_LEVEL)
   include(${kahuna_cmake}/dependencies.cmake)
   include(${kahuna_cmake}/profile.cmake)
@@ -52,13 +55,15 @@ include(${kahuna_cmake}/targets.cmake)
 #
 # First the client library and what it is made of. A program that has this tree as a part of its own, by FetchContent or add_subdirectory, gets
 # these alone.
-kahuna_library(core_base DIRECTORY core/base SUBFOLDERS clocks test_hooks text PLANTED PRECOMPILE std)
+kahuna_library(core_base DIRECTORY core/base SUBFOLDERS clocks test_hooks text
+  LINK $<BUILD_INTERFACE:kahuna::boost_text> $<BUILD_INTERFACE:kahuna::utfcpp> PLANTED PRECOMPILE std)
 kahuna_library(core_routing DIRECTORY core/routing SUBFOLDERS membership DEPENDS core_base LINK $<BUILD_INTERFACE:kahuna::xxhash> PLANTED PRECOMPILE std)
 # core/kv itself has only the former names of three headers of core/api.
 kahuna_library(core_api DIRECTORY core/api SUBFOLDERS ../kv DEPENDS core_base core_routing PLANTED PRECOMPILE std)
 kahuna_library(codec DIRECTORY messages/codec DEPENDS core_base core_api LINK kahuna::boost_serialization PLANTED)
 kahuna_library(core_access DIRECTORY core/access DEPENDS core_api PLANTED)
-kahuna_library(security DIRECTORY messages/security DEPENDS core_base core_routing core_access LINK OpenSSL::SSL)
+kahuna_layer(os DIRECTORY messages/os)
+kahuna_library(security DIRECTORY messages/security DEPENDS core_base core_routing core_access HEADERS_OF messages/os LINK OpenSSL::SSL)
 kahuna_library(connection DIRECTORY messages/connection DEPENDS codec security HEADERS_OF messages LINK CAF::io PRECOMPILE caf)
 kahuna_library(client DIRECTORY client SUBFOLDERS internal DEPENDS connection LINK CAF::io PRECOMPILE caf)
 include(${kahuna_cmake}/client_library.cmake)
@@ -71,35 +76,36 @@ kahuna_library(core_mvcc DIRECTORY core/kv/mvcc SUBFOLDERS operations DEPENDS co
   LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_script DIRECTORY core/script DEPENDS core_api PLANTED)
 include(${kahuna_cmake}/script_parser.cmake)
-kahuna_library(core_redis DIRECTORY core/redis DEPENDS core_api LINK lua PLANTED)
+kahuna_library(core_redis DIRECTORY core/redis DEPENDS core_api LINK absl::strings lua PLANTED)
 kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_redis core_script LINK absl::node_hash_map PLANTED)
 kahuna_library(core_coordination DIRECTORY core/kv/coordination DEPENDS core_txn PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
 kahuna_library(core_partition DIRECTORY core/kv/partition SUBFOLDERS parts DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
 kahuna_library(core_replica DIRECTORY core/replica SUBFOLDERS leaders logs DEPENDS core_partition PLANTED)
 kahuna_library(messages DIRECTORY messages DEPENDS codec core_access core_raft)
-kahuna_library(persistence DIRECTORY persistence SUBFOLDERS index rocksdb DEPENDS core_access core_raft core_mvcc codec LINK rocksdb isal PLANTED)
+kahuna_library(persistence DIRECTORY persistence SUBFOLDERS index rocksdb DEPENDS core_access core_raft core_mvcc codec HEADERS_OF messages/os
+  LINK rocksdb isal PLANTED)
 kahuna_library(actors DIRECTORY actors SUBFOLDERS cluster disk gateway partition DEPENDS messages connection core_replica persistence
   LINK CAF::io absl::flat_hash_map PRECOMPILE caf)
 kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost::program_options PRECOMPILE std)
 # Only this file is compiled anew for another version.
 set_source_files_properties(config/version.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_VERSION="${KAHUNA_PROGRAM_VERSION}")
-kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK nlohmann_json PLANTED)
+kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK absl::strings nlohmann_json PLANTED)
 kahuna_library(backup DIRECTORY persistence/backup DEPENDS core_access codec json LINK zstd PLANTED)
 kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup core_redis LINK nlohmann_json PRECOMPILE client)
 
-kahuna_library(ports DIRECTORY ports DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE caf)
+kahuna_library(ports DIRECTORY ports DEPENDS connection json LINK CAF::io absl::strings boost_beast nghttp2 PRECOMPILE caf)
 include(${kahuna_cmake}/console.cmake)
-kahuna_library(ports_common DIRECTORY ports/common DEPENDS ports client LINK OpenSSL::SSL nlohmann_json PRECOMPILE client)
-kahuna_library(ports_api DIRECTORY ports/api DEPENDS ports_common shell LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE client)
+kahuna_library(ports_common DIRECTORY ports/common DEPENDS ports client LINK absl::strings OpenSSL::SSL nlohmann_json PRECOMPILE client)
+kahuna_library(ports_api DIRECTORY ports/api DEPENDS ports_common shell LINK absl::strings CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE client)
 kahuna_library(ports_etcd DIRECTORY ports/etcd DEPENDS ports_common shell core_etcd LINK CAF::io nlohmann_json PRECOMPILE client)
 kahuna_library(ports_original DIRECTORY ports/original DEPENDS ports_common PRECOMPILE client)
-kahuna_library(ports_redis DIRECTORY ports/redis DEPENDS ports_common core_redis LINK OpenSSL::SSL PRECOMPILE client)
+kahuna_library(ports_redis DIRECTORY ports/redis DEPENDS ports_common core_redis LINK absl::strings OpenSSL::SSL PRECOMPILE client)
 
 kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json ports ports_api ports_etcd ports_original ports_redis
   LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE client)
 kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats transfer/redis transfer/remote DEPENDS core_etcd shell ports ports_api
-  LINK Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline PRECOMPILE client)
+  LINK absl::strings Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline PRECOMPILE client)
 kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_options nlohmann_json PRECOMPILE client)
 
 if(TARGET jemalloc)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
 #include "messages/security/certificate_maker.hpp"

@@ -11,6 +11,7 @@
 
 #include "cli/shell_names.hpp"
 #include "client/shell/write_all.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -34,10 +35,9 @@ void replace(const fs::path& path, const std::vector<std::string>& lines) {
   std::string bytes;
   for (const auto& line : lines) bytes += line + '\n';
   const auto beside = path.string() + "." + std::to_string(::getpid());
-  const int fd = ::open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+  const owned_descriptor fd(::open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (fd < 0) return;
   const bool is_written = write_all(fd, bytes) == bytes.size();
-  ::close(fd);
   if (!is_written || ::rename(beside.c_str(), path.c_str()) != 0) ::unlink(beside.c_str());
 }
 
@@ -54,13 +54,12 @@ void history_file::append(const std::string& line) {
   if (path_.empty() || line.size() > line_bytes_max || line.find('\n') != std::string::npos) return;
   std::error_code ignored;
   if (path_.has_parent_path()) fs::create_directories(path_.parent_path(), ignored);
-  const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK, 0600);
+  const owned_descriptor fd(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK, 0600));
   if (fd < 0) return;
   struct stat found {};
   const bool is_file = ::fstat(fd, &found) == 0 && S_ISREG(found.st_mode);
   if (is_file && (found.st_mode & 0777) != 0600) static_cast<void>(::fchmod(fd, 0600));
   write_all(fd, line + '\n');
-  ::close(fd);
   // A link stays a link: what it points to grows beyond the bound, and is cut when it is read.
   if (!is_file || fs::is_symlink(path_, ignored)) return;
   if (auto lines = read_lines(path_); lines.size() > lines_max) {

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -30,12 +31,11 @@ void use_locale_of_archive() {
   const auto folder = std::filesystem::read_symlink("/proc/self/exe", failure).parent_path() / "../lib/locale";
   if (failure || std::getenv("LOCPATH") != nullptr) return;
   // The folder's own path may contain a colon, which separates the entries of LOCPATH.
-  const int descriptor = ::open(folder.c_str(), O_PATH | O_CLOEXEC);
+  const owned_descriptor descriptor(::open(folder.c_str(), O_PATH | O_CLOEXEC));
   if (descriptor < 0) return;
   ::setenv("LOCPATH", ("/proc/self/fd/" + std::to_string(descriptor)).c_str(), 1);
   std::setlocale(LC_CTYPE, "C.utf8");
   ::unsetenv("LOCPATH");
-  ::close(descriptor);
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "client/shell/output/output.hpp"
 #include "cli/transfer/transfer_arguments.hpp"
 #include "client/shell/language/command_arguments.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/misspelt_variables.hpp"
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/units.hpp"
@@ -326,11 +327,15 @@ class reader {
     throw usage_failure("--format must be console or json, not " + escape_text(text("format")));
   }
 
+  template <class Order>
+  static Order usable(std::expected<Order, std::string> order) {
+    if (!order) throw usage_failure(order.error());
+    return std::move(*order);
+  }
+
   void read_program_command(options& chosen) const {
     if (chosen.one_shot || !chosen.commands.empty()) throw usage_failure("a program after -- needs exactly one command, without -e; leave out the others");
-    auto order = read_program(given_[words_name].as<std::vector<std::string>>(), given_[program_name].as<std::vector<std::string>>());
-    if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
-    chosen.program = std::get<program_command>(std::move(order));
+    chosen.program = usable(read_program(given_[words_name].as<std::vector<std::string>>(), given_[program_name].as<std::vector<std::string>>()));
   }
 
   static console_command read_console(const std::vector<std::string>& words) {
@@ -362,37 +367,29 @@ class reader {
     if (!is_bare_word(words.front()) && !is_line) throw usage_failure("unknown command " + escape_text(words.front()));
     if (words.front() == "backup" || words.front() == "restore") {
       if (!chosen.commands.empty()) throw usage_failure(words.front() + " and -e exclude each other; give one of them");
-      auto order = read_backup_arguments(words);
-      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
+      auto order = usable(read_backup_arguments(words));
       if (auto* saved = std::get_if<backup_command>(&order)) chosen.transfer = std::move(*saved);
       if (auto* restored = std::get_if<restore_command>(&order)) chosen.transfer = std::move(*restored);
       return;
     }
     if (words.size() > 1 && words[0] == "cluster" && words[1] == "move") {
       if (!chosen.commands.empty()) throw usage_failure("cluster move and -e exclude each other; give one of them");
-      auto order = read_move_arguments(words);
-      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
-      chosen.transfer = std::get<move_command>(std::move(order));
+      chosen.transfer = usable(read_move_arguments(words));
       return;
     }
     if (is_etcd_import(words)) {
       if (!chosen.commands.empty()) throw usage_failure("import and -e exclude each other; give one of them");
-      auto order = read_etcd_import(words);
-      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
-      chosen.transfer = std::get<etcd_import_command>(std::move(order));
+      chosen.transfer = usable(read_etcd_import(words));
       return;
     }
     if (is_redis_import(words)) {
       if (!chosen.commands.empty()) throw usage_failure("import and -e exclude each other; give one of them");
-      auto order = read_redis_import(words);
-      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
-      chosen.transfer = std::get<redis_import_command>(std::move(order));
+      chosen.transfer = usable(read_redis_import(words));
       return;
     }
     if (is_transfer(words)) {
       if (!chosen.commands.empty()) throw usage_failure(words.front() + " and -e exclude each other; give one of them");
-      auto order = read_transfer(words);
-      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
+      auto order = usable(read_transfer(words));
       // A command to go on with asks the same cluster as the same user.
       std::string program = "kahuna-cli";
       for (const std::string name : {"connect", "certs", "user"})

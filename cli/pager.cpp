@@ -11,6 +11,7 @@
 #include "cli/shell_names.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/write_all.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -34,7 +35,7 @@ std::size_t rows_of(std::string_view text, std::size_t columns) {
 
 std::optional<pid_t> start_pager(const std::string& command, std::string_view text) {
   // A memory file instead of a pipe, so that a slow pager blocks nothing.
-  const int input = ::memfd_create("kahuna-cli", MFD_CLOEXEC);
+  const owned_descriptor input(::memfd_create("kahuna-cli", MFD_CLOEXEC));
   if (input < 0) return std::nullopt;
   std::vector<char*> variables;
   for (char** variable = environ; *variable != nullptr; ++variable) variables.push_back(*variable);
@@ -54,7 +55,6 @@ std::optional<pid_t> start_pager(const std::string& command, std::string_view te
   const bool is_started = write_all(input, text) == text.size() && ::lseek(input, 0, SEEK_SET) == 0 &&
                           ::posix_spawn(&started, "/bin/sh", &files, nullptr, arguments, variables.data()) == 0;
   ::posix_spawn_file_actions_destroy(&files);
-  ::close(input);
   return is_started ? std::optional(started) : std::nullopt;
 }
 

@@ -3,6 +3,8 @@
 #include <fstream>
 #include <utility>
 
+#include "core/base/text/utf8.hpp"
+
 namespace kahuna::cli {
 
 using security::secret_bytes;
@@ -11,11 +13,13 @@ namespace {
 
 // `origin` names the text's source in errors.
 result<secret_bytes> first_line(std::string_view text, const std::string& origin) {
-  auto line = text.substr(0, text.find('\n'));
+  auto line = without_mark(text.substr(0, text.find('\n')));
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (line.size() > password_bytes_max)
     return error{errc::invalid_argument, origin + " has a password of more than " + std::to_string(password_bytes_max) +
                                              " bytes; choose a shorter one"};
+  if (!is_utf8_text(line)) return error{errc::invalid_argument, origin + not_utf8_text};
+  if (line.contains('\r')) return error{errc::invalid_argument, origin + ends_lines_with_cr};
   if (line.empty()) return error{errc::invalid_argument, origin + " has no password; write it on the first line"};
   return secret_bytes::copy_of(line);
 }
@@ -24,8 +28,8 @@ result<secret_bytes> first_line(std::string_view text, const std::string& origin
 
 result<secret_bytes> read_secret_line(std::istream& input, const std::string& origin) {
   using traits = std::char_traits<char>;
-  // Has room for a byte-order mark and a carriage return.
-  secret_bytes line(password_bytes_max + 4);
+  // Has room for a byte-order mark, a carriage return, and one byte that shows a longer line.
+  secret_bytes line(password_bytes_max + 5);
   std::size_t size = 0;
   auto* buffer = input.rdbuf();
   for (auto next = buffer->sbumpc(); !traits::eq_int_type(next, traits::eof()); next = buffer->sbumpc()) {
@@ -34,7 +38,7 @@ result<secret_bytes> read_secret_line(std::istream& input, const std::string& or
     line.data()[size++] = c;
     if (size == line.size()) break;
   }
-  return first_line(security::text_of_file(line.view().substr(0, size)).view(), origin);
+  return first_line(line.view().substr(0, size), origin);
 }
 
 result<secret_bytes> new_password(const std::string& user, const password_sources& from) {
@@ -42,10 +46,7 @@ result<secret_bytes> new_password(const std::string& user, const password_source
     std::ifstream file(from.file, std::ios::binary);
     const std::string origin = std::string("the file of KAHUNA_NEW_PASSWORD_FILE, ") + from.file + ",";
     if (!file) return error{errc::invalid_argument, origin + " cannot be read; check that it exists and that you may read it"};
-    // Enough for the longest password in UTF-16.
-    secret_bytes start(2 * (password_bytes_max + 4));
-    file.read(start.data(), static_cast<std::streamsize>(start.size()));
-    return first_line(security::text_of_file(start.view().substr(0, static_cast<std::size_t>(file.gcount()))).view(), origin);
+    return read_secret_line(file, origin);
   }
   if (from.ask) {
     auto first = from.ask("new password of " + user + ": ");

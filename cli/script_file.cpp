@@ -12,6 +12,8 @@
 
 #include "cli/text_input.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/utf8.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -21,9 +23,14 @@ result<std::string> script_text_in(std::streambuf& source, const std::string& na
   text_buffer decoded(source);
   std::string text(kv::script_text_bytes_max + 1, '\0');
   text.resize(static_cast<std::size_t>(decoded.sgetn(text.data(), static_cast<std::streamsize>(text.size()))));
-  if (text.size() <= kv::script_text_bytes_max) return text;
-  return error{errc::invalid_argument, name + " has more than " + std::to_string(kv::script_text_bytes_max) +
-                                           " bytes; shorten the script, and pass long values as parameters"};
+  const auto wrong = [&](const std::string& why) { return error{errc::invalid_argument, name + why}; };
+  if (text.size() > kv::script_text_bytes_max)
+    return wrong(" has more than " + std::to_string(kv::script_text_bytes_max) + " bytes; shorten the script, and pass long values as parameters");
+  if (decoded.is_broken()) return wrong(broken_utf16);
+  if (!is_utf8_text(text)) return wrong(not_utf8_text);
+  // A comment would hide the rest of the script.
+  if (has_cr_line_ends(text)) return wrong(ends_lines_with_cr);
+  return text;
 }
 
 result<std::string> script_text_at(const std::string& path) {
@@ -31,11 +38,10 @@ result<std::string> script_text_at(const std::string& path) {
     return error{errc::invalid_argument, "can't read " + escape_text(path) + ": " + std::generic_category().message(number)};
   };
   if (path.contains('\0')) return unreadable(EINVAL);
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const owned_descriptor descriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (descriptor < 0) return unreadable(errno);
   polled_input source(descriptor, [] { return true; });
   auto text = script_text_in(source, escape_text(path));
-  ::close(descriptor);
   if (source.error_number() != 0) return unreadable(source.error_number());
   return text;
 }

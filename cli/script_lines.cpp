@@ -6,6 +6,7 @@
 #include "cli/shell_names.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/shell_language.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::cli {
 

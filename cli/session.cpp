@@ -48,7 +48,14 @@ std::string keys_that_start(std::size_t count, const std::string& prefix) {
 json::value id_of(std::string_view line) {
   if (!is_json_request(line)) return nullptr;
   auto cut = read_json_request(line);
-  return std::visit([](auto& found) { return std::move(found.id); }, cut);
+  return std::move(cut ? cut->id : cut.error().id);
+}
+
+// nullptr: the input is text, as far as it was read. Values in quotes may have any byte, even NUL and CR.
+const char* why_no_commands(const text_buffer& text, const line_reader& lines, std::string_view line, std::size_t number) {
+  if (text.is_broken()) return broken_utf16;
+  if (number == 1 && line.substr(0, 2).contains('\0')) return has_nul_bytes;
+  return !lines.has_seen_newline() && has_cr_line_ends(line) ? ends_lines_with_cr : nullptr;
 }
 
 kv::syntax_error too_long(std::size_t bytes_max) {
@@ -71,9 +78,8 @@ session::input_line session::read(std::string_view line) const {
   if (style_.format != output_format::json)
     return {kv::syntax_error{line.find('{') + 1, "a request as JSON is answered as JSON; add --format json"}};
   auto request = read_json_request(line);
-  if (auto* wrong = std::get_if<malformed_request>(&request))
-    return {kv::syntax_error{1, std::move(wrong->message)}, std::move(wrong->id), true};
-  auto& asked = std::get<json_request>(request);
+  if (!request) return {kv::syntax_error{1, std::move(request.error().message)}, std::move(request.error().id), true};
+  auto& asked = *request;
   return {parse_request(asked), std::move(asked.id), true, std::move(asked.password)};
 }
 
@@ -184,12 +190,9 @@ void session::run_shell_command(const shell_command& command) {
   }
 }
 
-// Whether the first line can be read on. UTF-16 without a byte-order mark is not guessed at.
-bool session::begin_input(const std::string& line) {
-  const bool is_utf16 = line.size() > 1 && (line[0] == '\0' || line[1] == '\0');
-  if (!is_utf16) return true;
-  print({.op_name = {}, .key = {}, .what = error{errc::invalid_argument, "the commands are in UTF-16 without a byte-order mark, and none was run; save them as UTF-8"}});
-  return false;
+void session::refuse_input(const char* why, std::size_t number) {
+  const auto message = "nothing was run from line " + std::to_string(number) + " on: the input" + why;
+  print({.op_name = {}, .key = {}, .what = error{errc::invalid_argument, message}});
 }
 
 // Bytes of a value are what they are, but text in an older encoding was hardly meant so.
@@ -204,9 +207,9 @@ void session::run_lines(std::istream& input, std::size_t line_bytes_max) {
   std::string line;
   for (std::size_t number = 1; output_ && !has_ended_; ++number) {
     const auto state = lines.next(line);
-    if (state == line_state::none) break;
-    if (number == 1 && !begin_input(line)) break;
     const auto continued = state == line_state::complete ? continue_script(lines, line) : 0;
+    if (const auto* why = why_no_commands(text, lines, line, number)) return refuse_input(why, number);
+    if (state == line_state::none) break;
     if (state == line_state::complete && !is_utf8(line)) remark_encoding(number);
     if (state == line_state::complete) {
       run_line(line, number);
@@ -238,9 +241,12 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
   std::string line;
   for (std::size_t number = 1; !is_output_gone && !has_ended_; ++number) {
     const auto state = lines.next(line);
-    if (state == line_state::none) break;
-    if (number == 1 && !begin_input(line)) break;
     const auto continued = state == line_state::complete ? continue_script(lines, line) : 0;
+    if (const auto* why = why_no_commands(text, lines, line, number)) {
+      pipeline.drain();
+      return refuse_input(why, number);
+    }
+    if (state == line_state::none) break;
     if (!is_encoding_told && state == line_state::complete && !is_utf8(line)) {
       is_encoding_told = true;
       pipeline.drain();

@@ -109,7 +109,7 @@ class session {
   };
 
   input_line read(std::string_view line) const;
-  bool begin_input(const std::string& line);
+  void refuse_input(const char* why, std::size_t number);
   void end_after_broken_script(std::string_view line);
   void remark_encoding(std::size_t number);
   void remark_emptiness();

@@ -12,8 +12,6 @@ namespace kahuna::cli {
 
 shell_events::shell_events() : descriptor_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) { KAHUNA_CHECK(descriptor_ >= 0, errno); }
 
-shell_events::~shell_events() { ::close(descriptor_); }
-
 void shell_events::ring() { ::eventfd_write(descriptor_, 1); }
 
 void shell_events::clear() {

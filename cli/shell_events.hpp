@@ -8,14 +8,13 @@
 #include <mutex>
 #include <optional>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::cli {
 
 class shell_events {
  public:
   shell_events();
-  shell_events(const shell_events&) = delete;
-  shell_events& operator=(const shell_events&) = delete;
-  ~shell_events();
 
   // Readable after a ring() that was not cleared.
   int descriptor() const { return descriptor_; }
@@ -33,7 +32,7 @@ class shell_events {
   bool take_session_loss();
 
  private:
-  int descriptor_;
+  owned_descriptor descriptor_;
   std::mutex mutex_;
   std::deque<bool> changes_;
   bool is_connected_ = false;

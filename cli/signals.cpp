@@ -124,16 +124,13 @@ program_signals::program_signals() {
     if (action.sa_handler != SIG_IGN) ::sigaddset(&taken, signal);
   }
   ::sigprocmask(SIG_BLOCK, &taken, &before_);
-  descriptor_ = ::signalfd(-1, &taken, SFD_CLOEXEC | SFD_NONBLOCK);
+  descriptor_.reset(::signalfd(-1, &taken, SFD_CLOEXEC | SFD_NONBLOCK));
   KAHUNA_CHECK(descriptor_ >= 0, errno);
   // As process 1 of a container, this process adopts orphans; the kernel then reaps them.
   ::signal(SIGCHLD, SIG_IGN);
 }
 
-program_signals::~program_signals() {
-  ::close(descriptor_);
-  ::sigprocmask(SIG_SETMASK, &before_, nullptr);
-}
+program_signals::~program_signals() { ::sigprocmask(SIG_SETMASK, &before_, nullptr); }
 
 std::optional<program_signals::taken> program_signals::take() {
   signalfd_siginfo found{};
@@ -152,7 +149,6 @@ ending_signals::ending_signals(std::function<void()> leave)
 ending_signals::~ending_signals() {
   ::eventfd_write(over_, 1);
   thread_.join();
-  ::close(over_);
 }
 
 void ending_signals::wait() {

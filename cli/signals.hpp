@@ -15,6 +15,7 @@
 
 #include "cli/shell_names.hpp"
 #include "client/shell/watch_command.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -72,7 +73,7 @@ class program_signals {
   std::optional<taken> take();
 
  private:
-  int descriptor_ = -1;
+  owned_descriptor descriptor_;
   sigset_t before_{};
 };
 
@@ -93,7 +94,7 @@ class ending_signals {
   std::function<void()> leave_;
   // Later signals are ignored: a closing terminal, for example, sends several.
   signal_watch signals_;
-  int over_;  // readable once the destructor runs
+  owned_descriptor over_;  // readable once the destructor runs
   std::thread thread_;
 };
 

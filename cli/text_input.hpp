@@ -5,11 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <streambuf>
 #include <string>
-
-#include "core/base/text/utf16.hpp"
+#include <string_view>
 
 namespace kahuna::cli {
 
@@ -35,12 +33,15 @@ class polled_input : public std::streambuf {
 
 // Reads saved text as UTF-8: skips a byte-order mark, and decodes UTF-16 that begins with one.
 //
-// Waits for no more bytes than the next character needs: the program at the other end of a pipe may wait for an answer before
-// it writes the next command.
+// Waits for no more bytes than the current line needs: the program at the other end of a pipe may wait for an answer before it
+// writes the next command.
 class text_buffer : public std::streambuf {
  public:
   // `source` must outlive this. The buffer reads ahead of its output.
   explicit text_buffer(std::streambuf& source) : source_(source) {}
+
+  // Whether the text has ended early, at a line of UTF-16 with a lone surrogate or half a unit.
+  bool is_broken() const { return is_broken_; }
 
  protected:
   int_type underflow() override;
@@ -48,14 +49,23 @@ class text_buffer : public std::streambuf {
  private:
   void read_mark();
   bool read_some();
+  bool read_utf16_line();
 
   std::streambuf& source_;
   bool has_begun_ = false;
   bool has_ended_ = false;
-  std::optional<utf16_decoder> decoder_;  // nullopt: not UTF-16
-  std::array<char, 65536> bytes_{};
+  bool is_broken_ = false;
+  std::string utf16_mark_;  // empty: not UTF-16
   std::string text_;
 };
+
+// Errors that follow the name of an input.
+inline constexpr const char* broken_utf16 = " has half a character of UTF-16, so it is damaged or cut off; get a whole copy";
+inline constexpr const char* has_nul_bytes =
+    " has NUL bytes, so it is not text in UTF-8; save it as UTF-8, or as UTF-16 with a byte-order mark";
+
+// Whether the text has several lines, and only carriage returns between them.
+bool has_cr_line_ends(std::string_view text);
 
 // The longest line of commands, or value from standard input: longer than any valid value.
 inline constexpr std::size_t input_bytes_max = 64 << 20;
@@ -72,11 +82,14 @@ class line_reader {
   // already ended.
   line_state next(std::string& line);
 
+  bool has_seen_newline() const { return has_seen_newline_; }
+
  private:
   void pass_over_rest();
 
   std::streambuf& input_;
   std::size_t bytes_max_;
+  bool has_seen_newline_ = false;
   bool has_rest_ = false;  // of a line that is too long
 };
 

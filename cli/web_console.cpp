@@ -11,6 +11,7 @@
 
 #include "cli/signals.hpp"
 #include "core/base/event_log.hpp"
+#include "core/base/text/hex.hpp"
 #include "messages/connection/listener.hpp"
 #include "messages/security/scram.hpp"
 #include "ports/api/api_door.hpp"
@@ -24,16 +25,6 @@ namespace {
 
 constexpr std::size_t workers = 2;
 constexpr std::uint32_t largest_value_bytes = 16 << 20;  // no cluster takes larger values
-
-std::string hexadecimal(const std::string& bytes) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += {digits[byte >> 4], digits[byte & 15]};
-  }
-  return text;
-}
 
 std::uint16_t port_of(int socket) {
   sockaddr_in address{};
@@ -56,7 +47,7 @@ std::optional<error> serve_console(client::client connection, const console_comm
   if (!listening) return error{errc::invalid_argument, "can't serve the console: " + listening.error().message};
   const signal_watch signals({SIGINT, SIGTERM, SIGHUP});
   const auto port = port_of(listening->front().socket);
-  const auto key = hexadecimal(security::random_bytes(16));
+  const auto key = to_hex(security::random_bytes(16));
   const auto who = std::make_shared<ports::common::principal>(ports::common::principal{self, std::move(connection)});
   {
     ports::web_system http(workers, silent_log());

@@ -1,11 +1,11 @@
 #include "client/cluster_overview.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <map>
 #include <set>
 
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/text/formatted.hpp"
 #include "core/routing/disk_room.hpp"
 #include "core/routing/membership/commit_history.hpp"
 #include "core/routing/membership/placement.hpp"
@@ -289,9 +289,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   }
 
   cluster_overview overview;
-  char cluster_id[17];
-  std::snprintf(cluster_id, sizeof cluster_id, "%016llx", static_cast<unsigned long long>(map.cluster_id));
-  overview.cluster_id = cluster_id;
+  overview.cluster_id = formatted("{:016x}", map.cluster_id);
   overview.identity = routing::identity_of(map);
   overview.move = map.move;
   if (!replies.empty()) overview.answered_by = name_of(map, replies.front().node);

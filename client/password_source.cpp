@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -11,7 +10,8 @@
 #include <utility>
 
 #include "client/internal/password_prompt.hpp"
-#include "core/base/text/utf16.hpp"
+#include "core/base/text/ascii.hpp"
+#include "core/base/text/utf8.hpp"
 #include "messages/security/scram.hpp"
 #include "messages/security/secret_bytes.hpp"
 
@@ -28,11 +28,8 @@ error wrong(const char* path, const char* what) {
 
 // White space is a part of a password, but not of a secret.
 std::optional<std::string> secret_on_first_line(std::string_view content) {
-  const auto text = security::text_of_file(content);
-  auto line = text.view();
-  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r\n")));
-  line = line.substr(0, line.find('\n'));
-  line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+  const auto text = stripped(without_mark(content), " \t\r\n");
+  const auto line = stripped(text.substr(0, text.find('\n')));
   return security::is_secret(line) ? std::optional(std::string(line)) : std::nullopt;
 }
 
@@ -51,9 +48,8 @@ result<std::string> read_password() {
   password.resize(std::fread(password.data(), 1, password.size(), file.get()));
   if (std::ferror(file.get()) != 0) return wrong(path, " can't be read");
   if (password.size() == password_bytes_max) return wrong(path, " is too long");
+  if (!is_utf8_text(password)) return error{errc::invalid_argument, std::string("KAHUNA_PASSWORD_FILE: ") + path + not_utf8_text};
   if (auto secret = secret_on_first_line(password)) return std::move(*secret);
-  // UTF-16 is returned as a whole: login_secret decodes it.
-  if (utf16_mark(password)) return password;
   if (password.ends_with('\n')) password.pop_back();
   if (password.ends_with('\r')) password.pop_back();
   if (password.empty()) return wrong(path, " is empty");

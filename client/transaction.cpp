@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
-#include <sstream>
 #include <type_traits>
 #include <utility>
 
@@ -15,6 +14,7 @@
 #include "client/internal/whole_list.hpp"
 #include "core/api/answer_digest.hpp"
 #include "core/base/refusals.hpp"
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna::client {
 
@@ -243,10 +243,8 @@ transaction::~transaction() {
 }
 
 std::string transaction::id() const {
-  std::ostringstream out;
   const auto& id = state_->header.id;
-  out << id.began_at << '-' << std::hex << id.client << '-' << std::dec << id.number;
-  return out.str();
+  return formatted("{}-{:x}-{}", id.began_at.value, id.client, id.number);
 }
 
 timestamp transaction::began_at() const { return state_->header.id.began_at; }

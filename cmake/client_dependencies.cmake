@@ -23,14 +23,14 @@ elseif(NOT TARGET CAF::core)
   set_property(TARGET CAF::io PROPERTY INTERFACE_LINK_LIBRARIES CAF::core)
 endif()
 
-# Imports a library without a CMake package: finds its header, and links it by name.
+# Imports a library without a CMake package: finds its header, and links it by name. The header may be in the subfolder FOLDER.
 function(kahuna_import name header)
-  cmake_parse_arguments(arg "" "" "LIBRARIES;DEFINITIONS" ${ARGN})
+  cmake_parse_arguments(arg "" "FOLDER" "LIBRARIES;DEFINITIONS" ${ARGN})
   if(TARGET ${name})
     return()
   endif()
   string(MAKE_C_IDENTIFIER ${name}_INCLUDE_DIR directory)
-  find_path(${directory} ${header})
+  find_path(${directory} ${header} PATH_SUFFIXES ${arg_FOLDER})
   if(NOT ${directory})
     set(kahuna_missing "${header} is missing; docs/reference/cpp.md names the packages that the client library needs, and scripts/run installs all" PARENT_SCOPE)
     return()

@@ -1,7 +1,7 @@
 # Debian packages that nodes, tools and tests need besides client_dependencies.cmake, as imported targets. Their headers are
 # SYSTEM, so that they cause no warnings.
 find_package(Boost 1.74 CONFIG REQUIRED COMPONENTS program_options)
-# Flat hash tables.
+# Flat hash tables, base64 and the case of ASCII.
 find_package(absl REQUIRED)
 
 # RocksDB and the allocator are linked statically: without jump tables for calls and thread-local variables a write takes 0.95

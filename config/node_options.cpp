@@ -15,6 +15,7 @@
 
 #include "config/settings_file.hpp"
 #include "config/version.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/misspelt_variables.hpp"
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/units.hpp"
@@ -122,10 +123,7 @@ std::string guess_for(const std::string& name, const std::string& dashes) {
   return near.empty() ? "; see --help" : "; did you mean " + dashes + std::string(near) + "?";
 }
 
-std::string trim(const std::string& s) {
-  const auto begin = s.find_first_not_of(" \t\r");
-  return begin == std::string::npos ? std::string() : s.substr(begin, s.find_last_not_of(" \t\r") - begin + 1);
-}
+std::string trim(const std::string& s) { return std::string(stripped(s)); }
 
 // Names the first argument that is neither an option nor its value.
 std::string stray_argument(int argc, const char* const* argv) {
@@ -222,12 +220,6 @@ result<settings> read_file(const std::string& path) {
 }
 
 // --- values -------------------------------------------------------------------------------------------------------
-
-std::string to_lower(std::string text) {
-  for (char& c : text)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return text;
-}
 
 // A path as it was meant: ~ is the home directory, also where no shell has replaced it.
 std::optional<std::string> take_directory(const setting& given, std::string& into) {

@@ -4,7 +4,9 @@
 #include <optional>
 #include <utility>
 
-#include "core/base/text/utf16.hpp"
+#include "core/base/text/ascii.hpp"
+#include "core/base/text/misspelt_variables.hpp"
+#include "core/base/text/utf8.hpp"
 
 namespace kahuna::config {
 
@@ -23,12 +25,6 @@ std::string_view trim(std::string_view s) {
     if (s.ends_with(no_break)) s.remove_suffix(no_break.size());
     if (s.size() == size) return s;
   }
-}
-
-std::string name_of(std::string_view written) {
-  std::string name(trim(written));
-  for (char& c : name) c = c == '_' ? '-' : c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
 }
 
 // An error message, if anything is wrong.
@@ -70,7 +66,7 @@ complaint take_line(std::string_view text, file_setting& into) {
     return "a comment begins with #, not with " + std::string(text.substr(0, 2));
   const auto equals = text.find('=');
   if (equals == std::string_view::npos) return "'" + std::string(text) + "' is not of the form 'name = value'";
-  into.name = name_of(text.substr(0, equals));
+  into.name = setting_of(trim(text.substr(0, equals)));
   into.written = trim(text.substr(equals + 1));
   return take_value(into.written, into.value);
 }
@@ -79,15 +75,14 @@ complaint take_line(std::string_view text, file_setting& into) {
 
 result<std::vector<file_setting>> parse_settings(std::string_view text, const std::string& path) {
   const auto wrong = [&](const std::string& message) { return error{errc::invalid_argument, message}; };
-  std::string decoded;
-  if (utf16_mark(text)) text = decoded = from_utf16(text);
-  if (text.substr(0, 2).contains('\0')) return wrong(path + " is in UTF-16 without a byte-order mark; save it as UTF-8");
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  if (!is_utf8_text(text)) return wrong(path + not_utf8_text);
+  text = without_mark(text);
   std::vector<file_setting> found;
   for (int number = 1; !text.empty(); ++number) {
-    const auto end = std::min(text.find_first_of("\r\n"), text.size());
-    const auto line = trim(text.substr(0, end));
-    text.remove_prefix(std::min(end + (text.substr(end).starts_with("\r\n") ? 2 : 1), text.size()));
+    const auto end = std::min(text.find('\n'), text.size());
+    const auto line = trim(stripped(text.substr(0, end)));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (line.contains('\r')) return wrong(path + ends_lines_with_cr);
     if (line.empty() || line.front() == '#' || line.front() == ';') continue;
     file_setting setting{.name = {}, .value = {}, .written = {}, .line = number};
     if (const auto why = take_line(line, setting)) return wrong("line " + std::to_string(number) + " of " + path + ": " + *why);

@@ -1,6 +1,6 @@
 // Parses a file of `name = value` lines.
 //
-// Accepts UTF-8, UTF-16 with a byte-order mark, and the line ends of any system. Comments are lines that begin with # or ;, and
+// Accepts UTF-8 with or without a byte-order mark, and LF or CR LF as line ends. Comments are lines that begin with # or ;, and
 // the rest of a line after a blank and a #. A value in "…" or '…' is literal. Names may have _ for -, in any case. Probable
 // mistakes are refused with the reason.
 #pragma once

@@ -16,6 +16,7 @@
 
 #include "core/routing/disk_room.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
 #include "persistence/failed_reads.hpp"
@@ -47,11 +48,8 @@ open_failure unwritten(const std::string& file) {
 }
 
 bool sync_path(const std::string& path, int flags) {
-  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC);
-  if (descriptor < 0) return false;
-  const bool is_synced = ::fsync(descriptor) == 0;
-  ::close(descriptor);
-  return is_synced;
+  const owned_descriptor descriptor(::open(path.c_str(), flags | O_CLOEXEC));
+  return descriptor >= 0 && ::fsync(descriptor) == 0;
 }
 
 // Whole or not at all: written next to it, synced, renamed, and the rename synced.
@@ -59,9 +57,8 @@ std::optional<open_failure> write_record(const std::string& path, const std::str
   const auto file = path + '/' + name;
   const auto unfinished = file + ".new";
   // Not as the umask says: it may hold what logins are checked by.
-  const int made = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  const owned_descriptor made(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   if (made < 0) return unwritten(unfinished);
-  ::close(made);
   {
     std::ofstream out(unfinished, std::ios::binary | std::ios::trunc);
     out << record;
@@ -95,7 +92,7 @@ struct small_file {
 };
 
 small_file read_small_file(const std::string& file) {
-  const int descriptor = read_patiently([&] { return ::open(file.c_str(), O_RDONLY | O_CLOEXEC); });
+  const owned_descriptor descriptor(read_patiently([&] { return ::open(file.c_str(), O_RDONLY | O_CLOEXEC)); });
   if (descriptor < 0) return {"", errno};
   small_file found;
   std::array<char, 16 << 10> piece{};
@@ -103,7 +100,6 @@ small_file read_small_file(const std::string& file) {
   ssize_t count = 0;
   while ((count = read_patiently(read_piece)) > 0) found.contents.append(piece.data(), static_cast<std::size_t>(count));
   if (count < 0) found.failure = errno;
-  ::close(descriptor);
   return found;
 }
 
@@ -379,7 +375,6 @@ data_directory::~data_directory() {
   log_.reset();
   log_files_.reset();
   data_.reset();
-  ::close(lock_);
 }
 
 }  // namespace kahuna::persistence

@@ -28,6 +28,7 @@
 #include "core/base/fields.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/growth.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/disk_calls.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"
@@ -140,7 +141,7 @@ class data_directory {
  private:
   data_directory(int lock, std::string path) : lock_(lock), path_(std::move(path)) {}
 
-  int lock_;
+  owned_descriptor lock_;
   std::string path_;
   identity identity_;
   std::shared_ptr<ordered_store> data_;

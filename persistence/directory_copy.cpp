@@ -60,7 +60,6 @@ open_result<std::unique_ptr<directory_copy>> directory_copy::make(const std::str
 directory_copy::~directory_copy() {
   std::error_code ignored;
   if (!path_.empty()) fs::remove_all(path_, ignored);
-  ::close(lock_);
 }
 
 }  // namespace kahuna::persistence

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/data_directory.hpp"
 
 namespace kahuna::persistence {
@@ -25,7 +26,7 @@ class directory_copy {
  private:
   directory_copy(int lock, std::string path) : lock_(lock), path_(std::move(path)) {}
 
-  int lock_;
+  owned_descriptor lock_;
   std::string path_;
 };
 

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::persistence {
 
 std::optional<disk_space> space_of(const std::string& path) {
@@ -26,14 +28,13 @@ std::optional<disk_space> space_of(const std::string& path) {
 bool spare_file::exists() const { return ::access(path_.c_str(), F_OK) == 0; }
 
 bool spare_file::make(std::uint64_t bytes) const {
-  const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  const owned_descriptor file(::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (file < 0) return false;
   // fallocate() takes all space that is left before it fails, which other programs would notice. posix_fallocate() would write
   // the whole file on file systems without support.
   struct statvfs status{};
   const bool has_room = ::fstatvfs(file, &status) == 0 && std::uint64_t{status.f_bavail} * status.f_frsize >= bytes;
   const bool is_made = has_room && ::fallocate(file, 0, 0, static_cast<off_t>(bytes)) == 0;
-  ::close(file);
   if (!is_made) ::unlink(path_.c_str());
   return is_made;
 }

@@ -164,8 +164,6 @@ result<std::unique_ptr<synced_mark>> synced_mark::open(const std::string& path, 
   return mark;
 }
 
-synced_mark::~synced_mark() { ::close(descriptor_); }
-
 void synced_mark::set(std::uint64_t number, sync s) {
   const bool is_even = number % 2 == 0;
   const auto slot = is_even ? slot_of(number) + slot_of(number) : slot_of(number);

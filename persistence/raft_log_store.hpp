@@ -30,6 +30,7 @@
 
 #include "core/raft/raft_log.hpp"
 #include "messages/codec/shared_format_level.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/disk_calls.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/log_device.hpp"
@@ -44,9 +45,6 @@ class synced_mark {
   // `calls`, which outlives it, is told whenever somebody may wait for the disk.
   // Errors: data_corrupted (no slot is whole), unavailable (can't be opened).
   static result<std::unique_ptr<synced_mark>> open(const std::string& path, bool may_create, disk_calls* calls = nullptr);
-  ~synced_mark();
-  synced_mark(const synced_mark&) = delete;
-  synced_mark& operator=(const synced_mark&) = delete;
 
   std::uint64_t number() const { return number_; }
   // Of the numbers that were found one was damaged, and the others count: torn by a power failure, or by something worse.
@@ -57,7 +55,7 @@ class synced_mark {
  private:
   synced_mark(int descriptor, disk_calls* calls) : descriptor_(descriptor), calls_(calls) {}
 
-  int descriptor_;
+  owned_descriptor descriptor_;
   disk_calls* calls_;
   std::uint64_t number_ = 0;
   bool is_half_damaged_ = false;

@@ -2,7 +2,8 @@
 
 #include <isa-l/crc.h>
 
-#include "core/base/big_endian.hpp"
+#include "core/base/byte_order.hpp"
+#include "core/base/text/hex.hpp"
 
 namespace kahuna::persistence {
 
@@ -21,26 +22,23 @@ std::uint32_t extend_crc32c(std::uint32_t sum, std::string_view bytes) {
 std::uint32_t crc32c(std::string_view first, std::string_view second) { return extend_crc32c(extend_crc32c(0, first), second); }
 
 void seal(std::string_view key, std::string& body) {
-  const auto sum = crc32c(key, body);
-  for (int shift = 0; shift < 32; shift += 8) body.push_back(static_cast<char>(sum >> shift));
+  append_number<4, little_endian>(body, crc32c(key, body));
 }
 
 result<std::string_view> unseal(std::string_view key, std::string_view record) {
   if (record.size() < 4) return error{errc::data_corrupted, "the record is too short"};
   const auto body = record.substr(0, record.size() - 4);
-  std::uint32_t stored = 0;
-  for (std::size_t i = 0; i < 4; ++i)
-    stored |= static_cast<std::uint32_t>(static_cast<unsigned char>(record[body.size() + i])) << (8 * i);
+  const auto stored = load_number<4, little_endian>(&record[body.size()]);
   if (stored != crc32c(key, body)) return error{errc::data_corrupted, "the record's checksum does not match"};
   return body;
 }
 
-void append_be32(std::string& out, std::uint32_t n) { append_number(out, n, 4); }
-void append_be64(std::string& out, std::uint64_t n) { append_number(out, n, 8); }
+void append_be32(std::string& out, std::uint32_t n) { append_number<4>(out, n); }
+void append_be64(std::string& out, std::uint64_t n) { append_number<8>(out, n); }
 
 std::uint64_t read_be64(const char* bytes) {
   std::string_view from(bytes, 8);
-  return take_number(from, 8);
+  return take_number<8>(from);
 }
 
 key_range stored_range(const std::string& prefix, const key_range& keys) {
@@ -48,14 +46,13 @@ key_range stored_range(const std::string& prefix, const key_range& keys) {
 }
 
 std::string printable(std::string_view key) {
-  static constexpr char digits[] = "0123456789abcdef";
   std::string out;
   for (const char c : key) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= 0x20 && byte < 0x7f && c != '\\')
       out += c;
     else
-      out.append("\\x").append(1, digits[byte >> 4]).append(1, digits[byte & 15]);
+      append_hex_escape(out, c);
   }
   return out;
 }

@@ -2,12 +2,12 @@
 
 #include <sys/epoll.h>
 
-#include <cstdio>
 #include <exception>
 #include <utility>
 
 #include "core/base/check.hpp"
 #include "core/base/empty_buffer.hpp"
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna::ports {
 
@@ -558,13 +558,12 @@ void connection::write(std::string piece, std::function<void()> taken) {
   if (!is_body_sent_) piece.clear();
   report({admitted_.by->name(), {}, 0, piece.size()});
   if (is_chunked_ && !piece.empty()) {
-    char size[20];
-    const auto digits = static_cast<std::size_t>(std::snprintf(size, sizeof size, "%zx\r\n", piece.size()));
+    auto size = formatted("{:x}\r\n", piece.size());
     if (piece.size() <= copied_bytes_max) {
-      piece.insert(0, size, digits);
+      piece.insert(0, size);
       piece += "\r\n";
     } else {
-      stream_.send({size, digits});
+      stream_.send(std::move(size));
       stream_.send(std::exchange(piece, "\r\n"));
     }
   }

@@ -70,10 +70,7 @@ event_loop::event_loop(std::size_t workers, event_log& events) : event_loop(*thi
   for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });
 }
 
-event_loop::~event_loop() {
-  stop();
-  for (const auto descriptor : {alarm_, bell_, epoll_}) ::close(descriptor);
-}
+event_loop::~event_loop() { stop(); }
 
 void event_loop::stop() {
   {

@@ -1,9 +1,10 @@
 #include "ports/files_door.hpp"
 
 #include <array>
-#include <cstdio>
 #include <functional>
 #include <utility>
+
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna::ports {
 
@@ -33,9 +34,7 @@ std::string_view type_of_file(std::string_view path) {
 }
 
 std::string tag_of_file(std::string_view bytes) {
-  char text[24];
-  std::snprintf(text, sizeof text, "\"%016zx\"", std::hash<std::string_view>()(bytes));
-  return text;
+  return formatted("\"{:016x}\"", std::hash<std::string_view>()(bytes));
 }
 
 void answer_file(exchange& asking, const served_file& file, std::string_view policy) {

@@ -9,9 +9,11 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/byte_order.hpp"
 #include "core/base/check.hpp"
 #include "core/base/empty_buffer.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/base/text/formatted.hpp"
 #include "ports/target.hpp"
 
 namespace kahuna::ports {
@@ -39,17 +41,13 @@ nghttp2_nv field_of(std::string_view name, std::string_view value) {
 
 // Percent-encodes a text for a header field, as gRPC requires.
 std::string encoded(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte < 0x7F && c != '%') {
+    if (byte >= 0x20 && byte < 0x7F && c != '%')
       out += c;
-    } else {
-      out += '%';
-      out += digits[byte >> 4];
-      out += digits[byte & 15];
-    }
+    else
+      out += formatted("%{:02X}", byte);
   }
   return out;
 }
@@ -65,7 +63,7 @@ std::string_view name_of_grpc_code(int code) {
 
 std::string prefix_of(std::size_t size) {
   std::string prefix(prefix_bytes, '\0');
-  for (std::size_t i = 1; i < prefix_bytes; ++i) prefix[i] = static_cast<char>(size >> (8 * (prefix_bytes - 1 - i)));
+  store_number<4>(&prefix[1], size);
   return prefix;
 }
 
@@ -331,8 +329,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   // Takes it off the beginning of `rest`. False: no complete message has arrived.
   bool take_message(std::string_view& rest) {
     if (rest.size() < prefix_bytes) return false;
-    std::size_t size = 0;
-    for (std::size_t i = 1; i < prefix_bytes; ++i) size = size << 8 | static_cast<unsigned char>(rest[i]);
+    const auto size = load_number<4>(&rest[1]);
     if (rest[0] != 0) {
       fail(unknown_method, "compressed messages are not supported; send grpc-encoding: identity");
       return false;

@@ -1,5 +1,6 @@
 #include "ports/origin_rules.hpp"
 
+#include <absl/strings/ascii.h>
 #include <arpa/inet.h>
 
 #include <algorithm>
@@ -7,13 +8,6 @@
 namespace kahuna::ports {
 
 namespace {
-
-std::string in_small_letters(std::string_view text) {
-  std::string small(text);
-  for (auto& c : small)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return small;
-}
 
 bool is_address(const std::string& name) {
   in6_addr parsed{};
@@ -51,7 +45,7 @@ std::optional<std::string> host_name(std::string_view host) {
   auto name = host.substr(0, host.find(':'));
   if (name.ends_with('.')) name.remove_suffix(1);
   if (name.empty()) return std::nullopt;
-  return in_small_letters(name);
+  return absl::AsciiStrToLower({name.data(), name.size()});
 }
 
 std::optional<refusal> check_origin(const origin_rules& rules, const request& asked, bool is_over_tls) {

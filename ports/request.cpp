@@ -1,19 +1,15 @@
 #include "ports/request.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 
 #include "messages/security/secret_bytes.hpp"
 
 namespace kahuna::ports {
 
-namespace {
-
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
-}  // namespace
-
 bool is_same_name(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return lower(x) == lower(y); });
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return absl::ascii_tolower(x) == absl::ascii_tolower(y); });
 }
 
 void fields::add(std::string name, std::string value) {

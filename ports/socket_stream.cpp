@@ -24,8 +24,6 @@ bool is_for_later() { return errno == EAGAIN || errno == EINTR; }
 
 }  // namespace
 
-socket_stream::~socket_stream() { ::close(socket_); }
-
 std::optional<std::string> socket_stream::peek() const {
   char first = 0;
   const auto count = ::recv(socket_, &first, 1, MSG_PEEK);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "messages/os/owned_descriptor.hpp"
 #include "messages/security/web_channel.hpp"
 
 namespace kahuna::ports {
@@ -25,7 +26,6 @@ class socket_stream {
   explicit socket_stream(int socket) : socket_(socket) {}  // non-blocking; takes ownership
   socket_stream(const socket_stream&) = delete;
   socket_stream& operator=(const socket_stream&) = delete;
-  ~socket_stream();
 
   int socket() const { return socket_; }
   void protect(std::unique_ptr<security::web_channel> tls) { tls_ = std::move(tls); }
@@ -70,7 +70,7 @@ class socket_stream {
   // How many bytes the kernel took; nullopt: the connection is broken.
   std::optional<std::size_t> put(std::string_view bytes) const;
 
-  int socket_;
+  owned_descriptor socket_;
   bool is_muted_ = false;
   bool is_buffering_ = true;
   std::unique_ptr<security::web_channel> tls_;

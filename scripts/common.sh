@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 packages=(
   libc6-dev bison ninja-build mold ccache iproute2 git
   libcaf-dev libssl-dev openssl librocksdb-dev libisal-dev libboost-serialization-dev libboost-program-options-dev libxxhash-dev libzstd-dev
-  nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev
+  nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev libutfcpp-dev
   liblua5.4-dev node-mithril node-diff libjs-chart.js
 )
 
@@ -49,7 +49,7 @@ The scripts install everything else on Debian 12 and Debian 13. The versions of 
 On another system, install these yourself, and run this command again:
   - Ninja, bison 3.8 or later, and git for the tests
   - CAF (the C++ Actor Framework) 0.17.6, RocksDB 7.8 to 9.10 (but not 8.1 to 8.6), Boost 1.74 or later, and OpenSSL 3
-  - Abseil, ISA-L, jemalloc, Lua 5.4 compiled as C++, nghttp2, nlohmann's JSON, prometheus-cpp, readline, spdlog, xxHash and zstd
+  - Abseil, ISA-L, jemalloc, Lua 5.4 compiled as C++, nghttp2, nlohmann's JSON, prometheus-cpp, readline, spdlog, utfcpp, xxHash and zstd
   - the JavaScript libraries mithril 1, diff 5 and Chart.js 3; cmake/console.cmake says where they are looked for
 TEXT
 }

@@ -7,6 +7,7 @@
 #include "actors/disk/disk_monitor.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 #include "actors/post.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/history_pressure.hpp"
 

@@ -6,13 +6,14 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cstdio>
 #include <fstream>
 #include <memory>
 #include <optional>
 #include <sstream>
 #include <string>
 #include <thread>
+
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna::bench {
 
@@ -25,14 +26,8 @@ constexpr std::uint64_t keys_of_a_bucket = 100;
 
 // 12 bytes; with the bucket workload 100 of them share a bucket.
 std::string key_of(const bench_options& options, std::uint64_t number) {
-  char text[32];
   const bool is_of_bucket = options.workload == workload::bucket || ((options.workload == workload::transfer || options.workload == workload::transfer_once) && options.is_same_bucket);
-  if (is_of_bucket)
-    std::snprintf(text, sizeof text, "b%06llu/k%02llu", static_cast<unsigned long long>(number / keys_of_a_bucket),
-                  static_cast<unsigned long long>(number % keys_of_a_bucket));
-  else
-    std::snprintf(text, sizeof text, "key-%08llu", static_cast<unsigned long long>(number));
-  return text;
+  return is_of_bucket ? formatted("b{:06}/k{:02}", number / keys_of_a_bucket, number % keys_of_a_bucket) : formatted("key-{:08}", number);
 }
 
 kv::set_request set_of(const bench_options& options, std::uint64_t number, prng& dice) {
@@ -77,10 +72,8 @@ planned_operation plan(const bench_options& options, worker& w) {
   const auto number = dice.below(options.key_space);
   const bool is_ephemeral = options.durability == kv::durability::ephemeral;
   if (options.workload == workload::bucket) {
-    char text[32];
-    std::snprintf(text, sizeof text, "b%06llu", static_cast<unsigned long long>(number / keys_of_a_bucket));
     kv::get_by_bucket_request get;
-    get.bucket = text;
+    get.bucket = formatted("b{:06}", number / keys_of_a_bucket);
     get.space = options.durability;
     return {is_ephemeral ? "eget by bucket" : "get by bucket", std::move(get)};
   }

@@ -8,6 +8,7 @@
 #include "client/shell/language/command_arguments.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "core/api/coordination_operation.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::cli {
@@ -55,10 +56,10 @@ bool takes_program(const std::vector<std::string>& words) {
   return words.size() > 1 && is_one_of(words.front(), {"lock", "elect", "watch", "ewatch", "observe"});
 }
 
-std::variant<program_command, std::string> read_program(const std::vector<std::string>& given,
+std::expected<program_command, std::string> read_program(const std::vector<std::string>& given,
                                                         std::vector<std::string> program) {
   program_command order;
-  if (program.empty() || program.front().empty()) return std::string("expected a command after --");
+  if (program.empty() || program.front().empty()) return std::unexpected("expected a command after --");
   order.words = std::move(program);
   auto words = given;
   const bool is_election = is_one_of(words.front(), {"elect"});
@@ -66,20 +67,20 @@ std::variant<program_command, std::string> read_program(const std::vector<std::s
   if (is_lock) {
     words.front() = "lock";
     if (!take_time(words, "grace", milliseconds(0), order.grace))
-      return std::string("expected a time after grace, such as 30s, at most 10m");
+      return std::unexpected("expected a time after grace, such as 30s, at most 10m");
     if (!take_time(words, "ttl", milliseconds(1000), order.ttl))
-      return std::string("expected a time after ttl, from 1s to 10m");
+      return std::unexpected("expected a time after ttl, from 1s to 10m");
     if (has_option(words, "ex"))
-      return std::string("ex cannot be combined with a command, which holds the lock as long as it runs; leave out ex");
+      return std::unexpected("ex cannot be combined with a command, which holds the lock as long as it runs; leave out ex");
     if (is_election && (has_option(words, "shared") || has_option(words, "of")))
-      return std::string("an election has a single leader; for several holders: lock NAME of N -- COMMAND");
+      return std::unexpected("an election has a single leader; for several holders: lock NAME of N -- COMMAND");
     order.when = is_election ? program_command::occasion::election : program_command::occasion::lock;
   } else {
     order.when = program_command::occasion::change;
   }
   const auto line = line_of(words);
   auto parsed = parse_input(line);
-  if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return in_plain_words(*wrong, line);
+  if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return std::unexpected(in_plain_words(*wrong, line));
   order.asked = std::get<request>(std::move(parsed));
   if (!is_lock) return order;
   auto& lock = std::get<kv::lock_command>(std::get<kv::statement>(order.asked).what);

@@ -7,8 +7,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "cli/shell_names.hpp"
@@ -30,7 +30,7 @@ struct program_command {
 bool takes_program(const std::vector<std::string>& words);
 
 // Returns the order, or an error message. Requires takes_program().
-std::variant<program_command, std::string> read_program(const std::vector<std::string>& words,
+std::expected<program_command, std::string> read_program(const std::vector<std::string>& words,
                                                         std::vector<std::string> program);
 
 }  // namespace kahuna::cli

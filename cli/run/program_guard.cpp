@@ -19,6 +19,7 @@
 #include "cli/run/process_tree.hpp"
 #include "cli/run/program_lease.hpp"
 #include "core/base/check.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -114,18 +115,17 @@ class guard_process {
       }
       lease_.renew();
       const auto word = order->text.front();
-      if (word == start_word) start(order->text.substr(1), order->descriptor);
+      if (word == start_word) start(order->text.substr(1), owned_descriptor(order->descriptor));
       if (word == signal_word && program_ != 0) ::kill(program_, order->text.back());
       if (word == end_word) lease_.end();
     }
   }
 
-  void start(const std::string& variables, int input) {
+  void start(const std::string& variables, owned_descriptor input) {
     lease_ = program_lease(what_.grace, what_.silence_max);
     const auto guard = ::getpid();
     program_ = ::fork();
     if (program_ == 0) become_program(guard, variables, input);
-    if (input >= 0) ::close(input);
     if (program_ > 0) return;
     program_ = 0;
     is_owed_ = true;
@@ -192,26 +192,24 @@ class guard_process {
 }  // namespace
 
 bool has_terminal() {
-  const int terminal = ::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
-  if (terminal >= 0) ::close(terminal);
+  const owned_descriptor terminal(::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC));
   return terminal >= 0;
 }
 
 program_guard::program_guard(const settings& what) {
   std::array<int, 2> ends{};
   KAHUNA_CHECK(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) == 0, errno);
+  socket_.reset(ends[0]);
+  const owned_descriptor of_guard(ends[1]);
   guard_ = ::fork();
   KAHUNA_CHECK(guard_ >= 0, errno);
-  if (guard_ == 0) {
-    ::close(ends[0]);
-    guard_process(ends[1], what).run();
-  }
-  ::close(ends[1]);
-  socket_ = ends[0];
+  if (guard_ != 0) return;
+  socket_.reset();
+  guard_process(of_guard, what).run();
 }
 
 program_guard::~program_guard() {
-  ::close(socket_);
+  socket_.reset();
   while (::waitpid(guard_, nullptr, 0) < 0 && errno == EINTR) {
   }
 }

@@ -17,6 +17,8 @@
 #include <string>
 #include <vector>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::cli {
 
 class program_guard {
@@ -55,7 +57,7 @@ class program_guard {
  private:
   void send(char what, const std::string& more = {}, int descriptor = -1);
 
-  int socket_ = -1;
+  owned_descriptor socket_;
   pid_t guard_ = 0;
 };
 

@@ -20,6 +20,7 @@
 #include "client/shell/watch_command.hpp"
 #include "client/shell/write_all.hpp"
 #include "messages/json/coordination.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -244,11 +245,11 @@ class watching_program {
   bool run_for(const answer& line) {
     if (std::holds_alternative<current_answer>(line.what)) return true;
     // A memory file instead of a pipe, which the program might never read.
-    const int input = ::memfd_create("change", MFD_CLOEXEC);
+    owned_descriptor input(::memfd_create("change", MFD_CLOEXEC));
     write_all(input, format_answer(line, {.format = output_format::json}));
     ::lseek(input, 0, SEEK_SET);
     guard_.start(variables_of(line), input);
-    ::close(input);
+    input.reset();
     std::optional<program_guard::ending> ended;
     while (!(ended = guard_.take())) run_.wait(milliseconds(-1), true);
     status_ = ended->status;

@@ -210,21 +210,21 @@ class backup_reader {
 
 }  // namespace
 
-std::variant<move_command, std::string> read_move_arguments(const std::vector<std::string>& words) {
+std::expected<move_command, std::string> read_move_arguments(const std::vector<std::string>& words) {
   try {
     return backup_reader(words).read_move();
   } catch (wrong_words& wrong) {
-    return std::move(wrong.message);
+    return std::unexpected(std::move(wrong.message));
   }
 }
 
-std::variant<backup_command, restore_command, std::string> read_backup_arguments(const std::vector<std::string>& words) {
+std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(const std::vector<std::string>& words) {
   backup_reader reader(words);
   try {
     if (words.front() == "backup") return reader.read_backup();
     return reader.read_restore();
   } catch (wrong_words& wrong) {
-    return std::move(wrong.message);
+    return std::unexpected(std::move(wrong.message));
   }
 }
 

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <optional>
 #include <string>
@@ -60,12 +61,12 @@ struct move_command {
 };
 
 // Returns the order, or an error message. Requires that the first words are `cluster move`.
-std::variant<move_command, std::string> read_move_arguments(const std::vector<std::string>& words);
+std::expected<move_command, std::string> read_move_arguments(const std::vector<std::string>& words);
 // `login`: the options of `connection`, which must be pinned.
 transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order);
 
 // Returns the order, or an error message. Requires that the first word is `backup` or `restore`. Pure, except for the clock.
-std::variant<backup_command, restore_command, std::string> read_backup_arguments(const std::vector<std::string>& words);
+std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(const std::vector<std::string>& words);
 
 transfer_report run_backup(client::client& connection, const backup_command& order);
 transfer_report run_restore(client::client& connection, const restore_command& order);

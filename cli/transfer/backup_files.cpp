@@ -15,6 +15,7 @@
 #include "cli/transfer/backup_commands.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/spool.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -34,16 +35,6 @@ error in_file(const std::string& path, error why) {
   if (why.code == errc::data_corrupted) why.message += "; put a whole copy in its place, or move the file away";
   return why;
 }
-
-struct open_file {
-  int descriptor;
-  explicit open_file(int opened) : descriptor(opened) {}
-  open_file(const open_file&) = delete;
-  open_file& operator=(const open_file&) = delete;
-  ~open_file() {
-    if (descriptor >= 0) ::close(descriptor);
-  }
-};
 
 // Returns the next bytes; empty: the file has ended.
 result<std::string> read_some(int descriptor, const std::string& path) {
@@ -65,9 +56,9 @@ result<backup::file_reader::source> source_of(const backup::archived_file& file)
       if (bytes) at += bytes->size();
       return bytes;
     });
-  const auto opened = std::make_shared<open_file>(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
-  if (opened->descriptor < 0) return unreadable(file.name);
-  return source([opened, path = file.name] { return read_some(opened->descriptor, path); });
+  const auto opened = std::make_shared<owned_descriptor>(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
+  if (*opened < 0) return unreadable(file.name);
+  return source([opened, path = file.name] { return read_some(*opened, path); });
 }
 
 struct opened_backup {
@@ -103,10 +94,10 @@ result<verified_files> verify_file(const backup::archived_file& file) {
 // Reads only the end of a file. The answer may be false for a complete file whose last frame is very large.
 bool seems_complete(const backup::archived_file& file) {
   constexpr std::uint64_t tail_bytes = 3 << 20;
-  const open_file opened(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
-  if (opened.descriptor < 0) return false;
+  const owned_descriptor opened(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
+  if (opened < 0) return false;
   std::string tail(std::min(file.bytes, tail_bytes), '\0');
-  const auto count = ::pread(opened.descriptor, tail.data(), tail.size(), static_cast<off_t>(file.bytes - tail.size()));
+  const auto count = ::pread(opened, tail.data(), tail.size(), static_cast<off_t>(file.bytes - tail.size()));
   return count == static_cast<ssize_t>(tail.size()) && backup::has_last_line(tail);
 }
 
@@ -118,15 +109,15 @@ bool is_stream(const std::string& place) {
 // Returns the files in a pipe, without their heads.
 result<std::vector<backup::archived_file>> read_stream(const std::string& place) {
   const auto name = place == "-" ? "standard input" : place;
-  const open_file opened(place == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+  const owned_descriptor opened(place == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
                                       : ::open(place.c_str(), O_RDONLY | O_NOCTTY | O_CLOEXEC));
-  if (opened.descriptor < 0) return unreadable(name);
-  if (::isatty(opened.descriptor) == 1)
+  if (opened < 0) return unreadable(name);
+  if (::isatty(opened) == 1)
     return error{errc::invalid_argument, escape_text(name) + " is a terminal; pipe a backup into this command, or name a file"};
   const auto all = std::make_shared<spool>();
   backup::file_splitter splitter;
   for (;;) {
-    const auto more = read_some(opened.descriptor, name);
+    const auto more = read_some(opened, name);
     if (!more) return more.error();
     if (more->empty()) break;
     splitter.take(*more);

@@ -87,14 +87,13 @@ transfer_report import_exactly(client::client& connection, const import_command&
   key_line_reader lines(file, look, order);
   while (auto next = lines.next()) {
     if (lines.is_whole_file()) return nothing_done(std::string(exact_needs_export));
-    const auto* line = std::get_if<key_line>(&*next);
-    const auto wrong = line != nullptr ? check.take(*line) : std::get<line_mistake>(std::move(*next));
+    const auto wrong = *next ? check.take(**next) : std::move(next->error());
     if (wrong) return nothing_done(lines.describe(*wrong));
   }
   if (signals->is_raised()) return nothing_done("stopped");
   const auto whole = check.finish();
-  if (const auto* why = std::get_if<std::string>(&whole)) return nothing_done(*why);
-  const auto& exported = std::get<export_mark>(whole).prefix;
+  if (!whole) return nothing_done(whole.error());
+  const auto& exported = whole->prefix;
   const auto prefix = common_prefix(exported, order.prefix);
   if (!prefix) return nothing_done("the export has only keys that start with " + escape_text(exported));
 
@@ -106,8 +105,8 @@ transfer_report import_exactly(client::client& connection, const import_command&
   std::optional<std::string> unread;
   const auto of_file = [&]() -> result<const kv::listed_key*> {
     while (auto next = again.next()) {
-      const auto* line = std::get_if<key_line>(&*next);
-      if (line == nullptr) break;
+      const auto& line = *next;
+      if (!line) break;
       if (!line->key.starts_with(*prefix)) continue;
       current = listed_line(again.number(), *line);
       return &current;

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "cli/transfer/key_lines.hpp"
@@ -21,7 +21,7 @@ class whole_export_check {
   std::optional<line_mistake> take(const key_line& line);
 
   // Call it after the last line. Returns the keys that the export covers, or why it is not whole.
-  std::variant<export_mark, std::string> finish() const;
+  std::expected<export_mark, std::string> finish() const;
 
  private:
   std::optional<std::string> last_;  // key

@@ -1,9 +1,9 @@
 #include "cli/transfer/foreign_formats.hpp"
 
-#include <algorithm>
 #include <array>
 
-#include "cli/transfer/formats/found_keys.hpp"
+#include "cli/text_input.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/bytes.hpp"
 
@@ -27,33 +27,9 @@ constexpr std::array<compressed_form, 5> compressed_forms{{{"\x1f\x8b", "gzip", 
                                                            {"BZh", "bzip2", "bzcat FILE"},
                                                            {"PK\x03\x04", "zip", "unzip -p FILE"}}};
 
-std::size_t first_broken_byte(std::string_view line) {
-  std::size_t at = 0;
-  while (at < line.size()) {
-    const auto length = utf8_sequence_bytes(line.substr(at));
-    if (length == 0) break;
-    at += length;
-  }
-  return at;
-}
-
 // `from` would count keys instead of lines in the other format.
 std::string if_whole_file(const std::string& kind, const std::string& format) {
   return "; if the whole file is " + kind + ", import it from its beginning with: format " + format;
-}
-
-// For a line that is neither an object nor an array.
-std::string why_no_json(std::string_view line) {
-  if (line.starts_with('#') || line.starts_with("//")) return "a comment, which JSON does not have; leave the line out";
-  const auto word = line.substr(0, line.find_first_of(" =:,;\t"));
-  const auto rest = line.substr(word.size());
-  if (rest.starts_with(' ') && (word == "set" || word == "eset" || word == "SET"))
-    return "a command, not JSON; import does not run commands: " + std::string(commands_advice);
-  if ((rest.starts_with('=') && !word.starts_with('"')) || word == "export")
-    return "a name and a value, not JSON" + if_whole_file("a .env file", "env");
-  if (line.find_first_of(",;\t") != std::string_view::npos && !line.contains("\":"))
-    return "columns, as in CSV, not JSON" + if_whole_file("CSV", "csv");
-  return "not a JSON object; each line must be one, such as {\"key\":\"a\",\"value\":\"1\"}" + if_whole_file("JSON", "json");
 }
 
 }  // namespace
@@ -70,23 +46,19 @@ line_mistake why_no_text(std::string_view line, bool is_first) {
     if (is_first && line.starts_with(form.magic))
       return {0, "the file is compressed by " + std::string(form.program) + "; decompress it: " + std::string(form.command) +
                      " | kahuna-cli import"};
-  if (const auto nul = line.find('\0'); nul != std::string_view::npos) {
-    // In UTF-16, every second byte of ASCII text is 0.
-    const bool is_utf16 = nul < 2 && line.size() > 3 && line[nul + 2] == '\0' && line[1 - nul] != '\0';
-    return {0, is_utf16 ? "the file is in UTF-16 without a byte-order mark; save it as UTF-8"
-                        : "the file is not text; export its data as JSON or CSV"};
-  }
+  if (line.contains('\0')) return {0, std::string("the file") + has_nul_bytes};
   if (is_utf8(line)) return {};
-  return {json::column_of(line, first_broken_byte(line)),
+  return {json::column_of(line, valid_utf8_bytes(line)),
           "the text is not in UTF-8; save the file as UTF-8 (in Excel, as \"CSV UTF-8\"), or if it is in Windows-1252, convert "
           "it: iconv -f cp1252 -t utf-8 FILE"};
 }
 
 line_mistake why_no_object(std::string_view line, const json::flaw& wrong) {
   if (auto mistake = why_no_text(line, true); !mistake.message.empty()) return mistake;
-  const auto content = formats::stripped(line);
+  const auto content = stripped(line);
   if (content.starts_with('[') && wrong.kind == json::flaw_kind::syntax) return why_no_array();
-  if (!content.starts_with('{') && !content.starts_with('[')) return {0, why_no_json(content)};
+  if (!content.starts_with('{') && !content.starts_with('[')) return {0, "not a JSON object; each line must be one, such as {\"key\":\"a\",\"value\":\"1\"}" +
+   if_whole_file("in another format", "env, csv, json, consul or etcd")};
   const auto column = json::column_of(line, wrong.at);
   if (wrong.kind == json::flaw_kind::too_many) return why_no_key({});
   if (wrong.kind != json::flaw_kind::syntax) return {column, wrong.message};
@@ -97,8 +69,7 @@ line_mistake why_no_object(std::string_view line, const json::flaw& wrong) {
     return {column, "the line ends within an object: the file was cut off here, or its objects take several lines" +
                         if_whole_file("JSON", "json")};
   }
-  if (content.contains('\r'))
-    return {0, "a carriage return inside the line; save the file with line feeds at the ends of its lines"};
+  if (content.contains('\r')) return {0, std::string("the file") + ends_lines_with_cr};
   const auto before = wrong.at == 0 ? 0 : line.find_last_not_of(blank_bytes, wrong.at - 1);
   const bool is_after_object = line[before] == '}';
   if (is_after_object && line[wrong.at] == '{')

@@ -17,10 +17,6 @@ struct line_mistake {
 };
 
 inline constexpr std::string_view whole_value_advice = "to store the whole file as one value: kahuna-cli set KEY - < FILE";
-inline constexpr std::string_view commands_advice =
-    "if they are for Redis, run them on a spare server and copy the keys as the manual's page \"Migrating from Redis\" shows, "
-    "because "
-    "Redis counts EX in seconds and Kahuna in milliseconds; if they are for Kahuna's shell, run: kahuna-cli < FILE";
 inline constexpr std::string_view exact_needs_export =
     "exact needs a file of kahuna-cli export, because no other format shows that it is complete; import the file without "
     "exact, which deletes nothing";

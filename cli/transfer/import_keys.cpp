@@ -174,10 +174,10 @@ class line_import {
 
   transfer_report run() {
     while (auto next = lines_.next()) {
-      if (auto* wrong = std::get_if<line_mistake>(&*next)) mistake_ = std::move(*wrong);
+      if (!*next) mistake_ = std::move(next->error());
       if (lines_.is_refused()) return {lines_.describe(*mistake_) + "\nnothing was changed", false};
       for (const auto& remark : lines_.take_remarks()) tell(remark);
-      if (mistake_ || !take_line(std::get<key_line>(std::move(*next)))) break;
+      if (mistake_ || !take_line(std::move(**next))) break;
       shown_.update(sets_.set_count(), lines_.bytes_read());
     }
     for (const auto& remark : lines_.take_remarks()) tell(remark);

@@ -25,8 +25,7 @@ class import_preview {
 
   transfer_report run() {
     while (auto next = lines_.next()) {
-      auto* found = std::get_if<key_line>(&*next);
-      const auto wrong = found != nullptr ? take(std::move(*found)) : std::get<line_mistake>(std::move(*next));
+      const auto wrong = *next ? take(std::move(**next)) : std::move(next->error());
       if (wrong) return {lines_.describe(*wrong) + "\nnothing was changed", false};
     }
     if (!(std::cout << std::flush)) return {"the preview cannot be written to standard output\nnothing was changed", false};

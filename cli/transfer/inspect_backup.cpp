@@ -1,6 +1,5 @@
 // `backup list`, `backup verify` and `backup show`, which need no cluster.
 #include <algorithm>
-#include <cstdio>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "cli/transfer/checked_backup.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/formatted.hpp"
 #include "core/base/text/moment.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 #include "persistence/backup/shortfall.hpp"
@@ -27,9 +27,7 @@ std::string shown_bytes(std::uint64_t bytes) {
   auto number = static_cast<double>(bytes);
   std::size_t unit = 0;
   for (; number >= 1000 && unit + 1 < std::size(units); ++unit) number /= 1000;
-  char text[32];
-  std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", number, units[unit]);
-  return text;
+  return formatted("{:.{}f} {}", number, unit == 0 ? 0 : 1, units[unit]);
 }
 
 // "any moment from … to …; 14 full backups, 20,161 files of changes, 7.2 GB"

@@ -13,11 +13,12 @@
 #include "cli/transfer/formats/format_guess.hpp"
 #include "cli/transfer/transfer_arguments.hpp"
 #include "core/api/validation.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::cli {
 
 key_file::key_file(const std::string& path)
-    : descriptor_(path.empty() ? STDIN_FILENO : ::open(path.c_str(), O_RDONLY | O_CLOEXEC)) {
+    : descriptor_(path.empty() ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : ::open(path.c_str(), O_RDONLY | O_CLOEXEC)) {
   struct stat found{};
   if (descriptor_ < 0 || ::fstat(descriptor_, &found) != 0)
     error_number_ = errno;
@@ -25,10 +26,6 @@ key_file::key_file(const std::string& path)
     error_number_ = EISDIR;
   is_regular_ = error_number_ == 0 && S_ISREG(found.st_mode);
   if (is_regular_) bytes_ = static_cast<std::uint64_t>(found.st_size);
-}
-
-key_file::~key_file() {
-  if (descriptor_ > STDIN_FILENO) ::close(descriptor_);
 }
 
 bool key_file::begin_again() const { return ::lseek(descriptor_, 0, SEEK_SET) == 0; }
@@ -47,7 +44,7 @@ key_line_reader::key_line_reader(const key_file& file, std::function<bool()> loo
       is_streamed_(order.reading.format ? order.reading.format == file_format::jsonl
                                         : order.from_line != 1 && order.reading.suits_json_lines()) {}
 
-std::optional<std::variant<key_line, line_mistake>> key_line_reader::next() {
+std::optional<std::expected<key_line, line_mistake>> key_line_reader::next() {
   if (whole_) return next_of_whole_file();
   for (;;) {
     ++number_;
@@ -57,16 +54,15 @@ std::optional<std::variant<key_line, line_mistake>> key_line_reader::next() {
       if (!is_streamed_) number_ = order_.from_line;
       return std::nullopt;
     }
-    if (input_.error_number() != 0)
-      return line_mistake{0, "cannot read the input: " + std::string(std::strerror(input_.error_number()))};
+    if (auto why = why_cut_off()) return std::unexpected(line_mistake{0, std::move(*why)});
     if (state == line_state::none) {
       remark_on_end();
       return std::nullopt;
     }
-    if (!formats::stripped(line_).empty()) ++filled_lines_;
+    if (!stripped(line_).empty()) ++filled_lines_;
     bytes_read_ += line_.size() + 1;
     if (!is_streamed_) {
-      if (state == line_state::complete && formats::stripped(line_).empty()) {
+      if (state == line_state::complete && stripped(line_).empty()) {
         if (blanks_.size() <= key_line_bytes_max) blanks_ += line_ + '\n';
         continue;
       }
@@ -75,15 +71,20 @@ std::optional<std::variant<key_line, line_mistake>> key_line_reader::next() {
     }
     if (number_ < order_.from_line) continue;
     if (state == line_state::too_long)
-      return line_mistake{
-          0, "the line is longer than " + std::to_string(key_line_bytes_max >> 20) + " MiB; each key must be on its own line"};
+      return std::unexpected(line_mistake{
+          0, "the line is longer than " + std::to_string(key_line_bytes_max >> 20) + " MiB; each key must be on its own line"});
     auto parsed = read_key_line(line_, order_.reading.left_out);
-    if (auto* wrong = std::get_if<line_mistake>(&parsed)) return std::move(*wrong);
-    if (auto* found = std::get_if<key_line>(&parsed)) {
+    if (!parsed) return std::unexpected(std::move(parsed.error()));
+    if (*parsed) {
       last_key_line_.swap(line_);
-      return std::move(*found);
+      return std::move(**parsed);
     }
   }
+}
+
+std::optional<std::string> key_line_reader::why_cut_off() const {
+  if (input_.error_number() != 0) return "cannot read the input: " + std::string(std::strerror(input_.error_number()));
+  return text_.is_broken() ? std::optional(std::string("the file") + broken_utf16) : std::nullopt;
 }
 
 void key_line_reader::remark_on_end() {
@@ -94,7 +95,7 @@ void key_line_reader::remark_on_end() {
     remarks_.push_back(std::move(*remark));
 }
 
-std::optional<std::variant<key_line, line_mistake>> key_line_reader::begin_whole_file(line_state state) {
+std::optional<std::expected<key_line, line_mistake>> key_line_reader::begin_whole_file(line_state state) {
   std::optional<formats::file_mistake> wrong;
   // A compressed file is named as such, however long it is.
   if (auto no_text = why_no_text(line_, number_ == 1); state == line_state::complete && !no_text.message.empty())
@@ -108,16 +109,16 @@ std::optional<std::variant<key_line, line_mistake>> key_line_reader::begin_whole
   if (!wrong) {
     bytes_read_ = text.size();
     auto read = formats::read_whole_file(std::move(text), order_.path, order_.reading);
-    if (auto* mistake = std::get_if<formats::file_mistake>(&read)) {
-      wrong = std::move(*mistake);
+    if (!read) {
+      wrong = std::move(read.error());
     } else {
-      whole_ = std::get<formats::whole_file>(std::move(read));
+      whole_ = std::move(*read);
       wrong = check_names();
     }
   }
   if (wrong) {
     refused_line_ = wrong->line;
-    return line_mistake{wrong->column, std::move(wrong->message)};
+    return std::unexpected(line_mistake{wrong->column, std::move(wrong->message)});
   }
   --number_;
   return next_of_whole_file();
@@ -128,8 +129,7 @@ std::optional<formats::file_mistake> key_line_reader::read_rest(std::string& tex
   std::array<char, 65536> chunk{};
   for (bool is_first = true; text.size() <= key_line_bytes_max; is_first = false) {
     const auto count = text_.sgetn(chunk.data(), static_cast<std::streamsize>(chunk.size()));
-    if (input_.error_number() != 0)
-      return formats::file_mistake{0, "cannot read the input: " + std::string(std::strerror(input_.error_number()))};
+    if (auto why = why_cut_off()) return formats::file_mistake{0, std::move(*why)};
     if (count <= 0) return std::nullopt;
     if (is_first) text += '\n';
     text.append(chunk.data(), static_cast<std::size_t>(count));
@@ -151,7 +151,7 @@ std::optional<formats::file_mistake> key_line_reader::check_names() const {
   return std::nullopt;
 }
 
-std::optional<std::variant<key_line, line_mistake>> key_line_reader::next_of_whole_file() {
+std::optional<std::expected<key_line, line_mistake>> key_line_reader::next_of_whole_file() {
   if (++number_ > whole_->keys.size() || !look_()) return std::nullopt;
   // The name stays, for place().
   auto& kept = whole_->keys[number_ - 1];

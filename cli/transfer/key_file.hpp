@@ -6,17 +6,18 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "cli/text_input.hpp"
 #include "cli/transfer/formats/whole_file.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -24,9 +25,6 @@ class key_file {
  public:
   // An empty path: standard input.
   explicit key_file(const std::string& path);
-  key_file(const key_file&) = delete;
-  key_file& operator=(const key_file&) = delete;
-  ~key_file();
 
   int descriptor() const { return descriptor_; }
   int error_number() const { return error_number_; }  // 0 if it can be read
@@ -35,7 +33,7 @@ class key_file {
   bool begin_again() const;
 
  private:
-  int descriptor_;
+  owned_descriptor descriptor_;
   int error_number_ = 0;
   bool is_regular_ = false;
   std::uint64_t bytes_ = 0;
@@ -52,7 +50,7 @@ class key_line_reader {
   key_line_reader(const key_file& file, std::function<bool()> look, const import_command& order);
 
   // Returns the next key; nullopt at the end, or if the pass was ended. Must not be called again after a mistake.
-  std::optional<std::variant<key_line, line_mistake>> next();
+  std::optional<std::expected<key_line, line_mistake>> next();
 
   // The number of the last returned key; at the end, of the one that would follow.
   std::uint64_t number() const { return number_; }
@@ -72,11 +70,12 @@ class key_line_reader {
   std::string describe(const line_mistake& wrong) const;
 
  private:
+  std::optional<std::string> why_cut_off() const;
   void remark_on_end();
-  std::optional<std::variant<key_line, line_mistake>> begin_whole_file(line_state state);
+  std::optional<std::expected<key_line, line_mistake>> begin_whole_file(line_state state);
   std::optional<formats::file_mistake> read_rest(std::string& text);
   std::optional<formats::file_mistake> check_names() const;
-  std::optional<std::variant<key_line, line_mistake>> next_of_whole_file();
+  std::optional<std::expected<key_line, line_mistake>> next_of_whole_file();
 
   std::function<bool()> look_;
   const import_command& order_;

@@ -8,6 +8,7 @@
 #include "cli/shell_names.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
@@ -94,32 +95,32 @@ std::string write_key_line(const kv::listed_key& item, const std::optional<expor
   return json::to_line(line) + "\n";
 }
 
-std::variant<std::monostate, key_line, line_mistake> read_key_line(std::string_view line,
+std::expected<std::optional<key_line>, line_mistake> read_key_line(std::string_view line,
                                                                    const std::set<std::string>& left_out) {
-  if (line.find_first_not_of(" \t\r") == std::string_view::npos) return std::monostate{};
+  if (line.find_first_not_of(" \t\r") == std::string_view::npos) return std::nullopt;
   const auto read = json::read_elements(line);
-  if (const auto* wrong = std::get_if<json::flaw>(&read)) return why_no_object(line, *wrong);
+  if (const auto* wrong = std::get_if<json::flaw>(&read)) return std::unexpected(why_no_object(line, *wrong));
   const auto& fields = std::get<json::element_list>(read);
-  if (!fields.is_object) return why_no_array();
+  if (!fields.is_object) return std::unexpected(why_no_array());
   auto key = fields.bytes_of("key");
   auto value = fields.bytes_of("value");
-  if (!key || !value || is_of_etcd(fields)) return why_no_key(fields);
-  if (is_of_consul(fields) && !left_out.contains("flags")) return why_no_consul_line();
+  if (!key || !value || is_of_etcd(fields)) return std::unexpected(why_no_key(fields));
+  if (is_of_consul(fields) && !left_out.contains("flags")) return std::unexpected(why_no_consul_line());
   if (const auto* name = fields.find("key"); name != nullptr && !name->text && !fields.find("key_base64"))
     if (*key == "null" || key->starts_with('{') || key->starts_with('['))
-      return line_mistake{
-          0, "\"key\" is " + std::string(*key == "null" ? "null" : "not text") + "; give the key's name, in double quotes"};
+      return std::unexpected(line_mistake{
+          0, "\"key\" is " + std::string(*key == "null" ? "null" : "not text") + "; give the key's name, in double quotes"});
   key_line found{.key = std::move(*key), .value = std::move(*value)};
   const auto* plain = fields.find("value");
   found.is_null = plain != nullptr && plain->raw == "null" && found.value == "null";
   if (const auto* expires = fields.find("expires"); expires != nullptr && !left_out.contains("expires"))
-    if (auto wrong = read_expiry(*expires, found.expires_at_ms)) return std::move(*wrong);
+    if (auto wrong = read_expiry(*expires, found.expires_at_ms)) return std::unexpected(std::move(*wrong));
   if (const auto* session = fields.find("session"); session != nullptr) found.is_of_session = session->raw == "true";
   if (const auto* mark = fields.find("export"); mark != nullptr) found.mark = read_mark(*mark);
   for (const auto& field : fields.items) {
     const bool is_known = std::find(known_fields.begin(), known_fields.end(), field.name) != known_fields.end();
     if ((is_known && (field.name != "export" || found.mark)) || left_out.contains(field.name)) continue;
-    if (is_expiry(field.name) && !is_without_expiry(field.raw)) return why_no_expiry(field);
+    if (is_expiry(field.name) && !is_without_expiry(field.raw)) return std::unexpected(why_no_expiry(field));
     found.unknown.push_back(field.name);
   }
   return found;

@@ -9,11 +9,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "cli/transfer/foreign_formats.hpp"
@@ -47,7 +47,7 @@ std::string write_key_line(const kv::listed_key& item, const std::optional<expor
 
 // Returns nothing for a blank line, and a mistake with advice for a line that is not a key. An expiry under another name, such
 // as `ttl`, is a mistake, since the key would never expire, unless `left_out` has that name.
-std::variant<std::monostate, key_line, line_mistake> read_key_line(std::string_view line,
+std::expected<std::optional<key_line>, line_mistake> read_key_line(std::string_view line,
                                                                    const std::set<std::string>& left_out = {});
 
 inline constexpr std::string_view no_expiry_in_etcd =

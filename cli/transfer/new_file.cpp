@@ -14,6 +14,7 @@
 #include "cli/shell_names.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/write_all.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/backup/archive.hpp"
 
 namespace kahuna::cli {
@@ -54,13 +55,11 @@ std::optional<std::string> target_of(std::filesystem::path path) {
 
 std::optional<error> sync_folder_of(const std::string& path) {
   const auto folder = (std::filesystem::path(path).parent_path() / ".").string();
-  const int opened = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const owned_descriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (opened < 0) return unwritable(folder);
   // Some file systems cannot sync a folder. PostgreSQL accepts that too.
   const bool is_done = ::fsync(opened) == 0 || errno == EINVAL || errno == EBADF || errno == ENOTSUP;
-  auto failure = is_done ? std::nullopt : std::optional(unwritable(folder));
-  ::close(opened);
-  return failure;
+  return is_done ? std::nullopt : std::optional(unwritable(folder));
 }
 
 }  // namespace
@@ -82,30 +81,26 @@ result<std::unique_ptr<new_file>> new_file::create(const std::string& path) {
 // Only the holder of the unfinished file's lock may change, rename or delete it.
 result<std::unique_ptr<new_file>> new_file::create_beside(const std::string& path) {
   auto unfinished = path + std::string(backup::unfinished_ending);
-  int opened = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, for_owner_alone);
+  owned_descriptor opened(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, for_owner_alone));
   // A missing folder is no fault of the temporary name.
   if (opened < 0) return unwritable(errno == ENOENT || errno == ENOTDIR ? path : unfinished);
   const bool is_locked = ::flock(opened, LOCK_EX | LOCK_NB) == 0;
-  if (is_locked ? !has_name(opened, unfinished) : errno == EWOULDBLOCK) {
-    ::close(opened);
-    return being_written(path);
-  }
+  if (is_locked ? !has_name(opened, unfinished) : errno == EWOULDBLOCK) return being_written(path);
   if (!is_locked) {
     // The file system has no locks, so each writer needs a name of its own.
-    ::close(opened);
+    opened.reset();
     ::unlink(unfinished.c_str());
     unfinished = path + ".XXXXXX" + std::string(backup::unfinished_ending);
-    opened = ::mkostemps(unfinished.data(), static_cast<int>(backup::unfinished_ending.size()), O_CLOEXEC);
+    opened.reset(::mkostemps(unfinished.data(), static_cast<int>(backup::unfinished_ending.size()), O_CLOEXEC));
     if (opened < 0) return unwritable(unfinished);
   }
-  std::unique_ptr<new_file> file(new new_file(opened, path, unfinished));
-  if (::ftruncate(opened, 0) != 0) return unwritable(unfinished);
+  std::unique_ptr<new_file> file(new new_file(opened.release(), path, unfinished));
+  if (::ftruncate(file->descriptor_, 0) != 0) return unwritable(unfinished);
   return file;
 }
 
 new_file::~new_file() {
   if (!unfinished_.empty()) ::unlink(unfinished_.c_str());
-  ::close(descriptor_);
 }
 
 std::optional<error> new_file::write(std::string_view bytes) {
@@ -138,10 +133,9 @@ void delete_unfinished(const std::string& folder) {
   for (const auto& entry : std::filesystem::directory_iterator(folder, ignored)) {
     const auto path = entry.path().string();
     if (!path.ends_with(ending)) continue;
-    const int opened = ::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const owned_descriptor opened(::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     if (opened < 0) continue;
     if (::flock(opened, LOCK_EX | LOCK_NB) == 0 && has_name(opened, path)) ::unlink(path.c_str());
-    ::close(opened);
   }
 }
 
@@ -156,7 +150,5 @@ result<std::unique_ptr<folder_lock>> folder_lock::take(const std::string& folder
   return error{errc::invalid_argument, escape_text(path) + " can't be locked: " + std::strerror(code) +
                                            "; use a file system that has locks, or mount NFS with local_lock=flock"};
 }
-
-folder_lock::~folder_lock() { ::close(descriptor_); }
 
 }  // namespace kahuna::cli

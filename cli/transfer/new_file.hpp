@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/errc.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::cli {
 
@@ -35,7 +36,7 @@ class new_file {
 
   static result<std::unique_ptr<new_file>> create_beside(const std::string& path);
 
-  int descriptor_;
+  owned_descriptor descriptor_;
   std::string path_;
   std::string unfinished_;  // its name until it is complete; empty: it has its final name
 };
@@ -47,14 +48,11 @@ void delete_unfinished(const std::string& folder);
 class folder_lock {
  public:
   static result<std::unique_ptr<folder_lock>> take(const std::string& folder);
-  ~folder_lock();
-  folder_lock(const folder_lock&) = delete;
-  folder_lock& operator=(const folder_lock&) = delete;
 
  private:
   explicit folder_lock(int descriptor) : descriptor_(descriptor) {}
 
-  int descriptor_;
+  owned_descriptor descriptor_;
 };
 
 }  // namespace kahuna::cli

@@ -22,13 +22,13 @@ std::optional<std::uint64_t> read_line_number(std::string_view digits) {
 }
 
 // Takes the arguments of `keys`, `format FORMAT`, and last `from LINE`.
-std::variant<export_command, import_command, std::string> read_export(std::vector<std::string> words) {
+std::expected<std::variant<export_command, import_command>, std::string> read_export(std::vector<std::string> words) {
   export_command order;
   // A prefix may be named `format`, and so may the key of `after`.
   for (std::size_t at = 1; at + 1 < words.size(); ++at) {
     const bool is_known = words[at + 1] == "env" || words[at + 1] == "jsonl";
     if (words[at] != "format" || words[at - 1] == "after" || (at == 1 && !format_named(words[at + 1]))) continue;
-    if (!is_known) return std::string("export writes only jsonl and env; give one of them after format");
+    if (!is_known) return std::unexpected("export writes only jsonl and env; give one of them after format");
     order.is_env = words[at + 1] == "env";
     order.is_anyway = order.is_env && at + 2 < words.size() && words[at + 2] == "anyway";
     const auto first = words.begin() + static_cast<std::ptrdiff_t>(at);
@@ -40,14 +40,14 @@ std::variant<export_command, import_command, std::string> read_export(std::vecto
   if (from_line) words.resize(count - 2);
   words.front() = "keys";
   const auto parsed = parse_input(line_of(words));
-  if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return wrong->message;
+  if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return std::unexpected(wrong->message);
   order.what = std::get<kv::list_command>(std::get<kv::statement>(std::get<request>(parsed)).what);
   order.from_line = from_line.value_or(1);
   if (!order.what.before.empty() || order.what.is_reversed)
-    return std::string("an export runs in the order of keys to their end; leave out before and reverse");
-  if (from_line && order.is_env) return std::string("a .env file is written in one piece; leave out from");
+    return std::unexpected("an export runs in the order of keys to their end; leave out before and reverse");
+  if (from_line && order.is_env) return std::unexpected("a .env file is written in one piece; leave out from");
   if (from_line && order.what.after.empty())
-    return std::string("from LINE needs after KEY: a stopped export prints the command that continues it");
+    return std::unexpected("from LINE needs after KEY: a stopped export prints the command that continues it");
   return order;
 }
 
@@ -55,21 +55,21 @@ class import_reader {
  public:
   explicit import_reader(const std::vector<std::string>& words) : words_(words) {}
 
-  std::variant<export_command, import_command, std::string> run() {
+  std::expected<std::variant<export_command, import_command>, std::string> run() {
     // Any other word may be a file name, as in older releases.
     if (at_ < words_.size() && words_[at_] != "from" && words_[at_] != "nx") order_.path = words_[at_++];
     if (order_.path == "-") order_.path.clear();
     if (order_.path.starts_with("redis://") || order_.path.starts_with("rediss://"))
-      return std::string("that is a URL, not a file; to copy a running Redis, write: import from redis://HOST");
+      return std::unexpected("that is a URL, not a file; to copy a running Redis, write: import from redis://HOST");
     while (at_ < words_.size())
-      if (auto wrong = read_option(words_[at_++])) return std::move(*wrong);
-    if (auto wrong = check_reading()) return std::move(*wrong);
+      if (auto wrong = read_option(words_[at_++])) return std::unexpected(std::move(*wrong));
+    if (auto wrong = check_reading()) return std::unexpected(std::move(*wrong));
     if (order_.is_exact && (order_.is_only_absent || order_.from_line != 1))
-      return std::string("exact compares all keys, so it cannot be combined with ") + (order_.is_only_absent ? "nx" : "from");
+      return std::unexpected(std::string("exact compares all keys, so it cannot be combined with ") + (order_.is_only_absent ? "nx" : "from"));
     if (order_.is_confirmed && !order_.is_exact)
-      return order_.path == "exact"
+      return std::unexpected(order_.path == "exact"
                  ? std::string("name the file before exact: import FILE exact yes, or import - exact yes for standard input")
-                 : std::string("yes is only for exact");
+                 : std::string("yes is only for exact"));
     return std::move(order_);
   }
 
@@ -179,13 +179,13 @@ bool is_transfer(const std::vector<std::string>& words) {
   return words[at] == "export" || words[at] == "import";
 }
 
-std::variant<export_command, import_command, std::string> read_transfer(std::vector<std::string> words) {
+std::expected<std::variant<export_command, import_command>, std::string> read_transfer(std::vector<std::string> words) {
   const bool is_in_etcd = words.front() == "etcd";
   if (is_in_etcd) words.erase(words.begin());
   auto order = words.front() == "export" ? read_export(words) : import_reader(words).run();
-  if (!is_in_etcd) return order;
-  if (auto* out = std::get_if<export_command>(&order)) out->what.space = kv::durability::etcd;
-  if (auto* in = std::get_if<import_command>(&order)) in->space = kv::durability::etcd;
+  if (!order || !is_in_etcd) return order;
+  if (auto* out = std::get_if<export_command>(&*order)) out->what.space = kv::durability::etcd;
+  if (auto* in = std::get_if<import_command>(&*order)) in->space = kv::durability::etcd;
   return order;
 }
 

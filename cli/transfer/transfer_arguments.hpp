@@ -1,6 +1,7 @@
 // Parses the arguments of `kahuna-cli export` and `kahuna-cli import`. Pure.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -18,7 +19,7 @@ namespace kahuna::cli {
 // After the word `etcd`, both apply to the keys of etcd's clients.
 //
 // Returns an error message for other words. Requires is_transfer().
-std::variant<export_command, import_command, std::string> read_transfer(std::vector<std::string> words);
+std::expected<std::variant<export_command, import_command>, std::string> read_transfer(std::vector<std::string> words);
 
 // Whether a word that was taken for the file of an import may have been meant as an option.
 bool is_import_option(std::string_view word);

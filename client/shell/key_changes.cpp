@@ -17,6 +17,7 @@
 #include "core/api/collected_history.hpp"
 #include "core/base/protobuf.hpp"
 #include "core/base/refusals.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/routing/history_rules.hpp"
 #include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"

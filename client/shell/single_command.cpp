@@ -41,9 +41,8 @@ read_text read(std::string_view text) {
     return {std::move(parsed)};
   }
   auto request = read_json_request(text);
-  if (auto* wrong = std::get_if<malformed_request>(&request))
-    return {kv::syntax_error{1, std::move(wrong->message)}, std::move(wrong->id)};
-  auto& asked = std::get<json_request>(request);
+  if (!request) return {kv::syntax_error{1, std::move(request.error().message)}, std::move(request.error().id)};
+  auto& asked = *request;
   return {parse_request(asked), std::move(asked.id), std::move(asked.password)};
 }
 

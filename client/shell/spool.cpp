@@ -28,13 +28,9 @@ error spool_failure(const std::string& why) {
 
 }  // namespace
 
-spool::~spool() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 std::optional<error> spool::open() {
   auto path = spool_folder() + "/kahuna-cli.XXXXXX";
-  descriptor_ = ::mkostemp(path.data(), O_CLOEXEC);
+  descriptor_.reset(::mkostemp(path.data(), O_CLOEXEC));
   if (descriptor_ < 0) return spool_failure(std::strerror(errno));
   ::unlink(path.c_str());
   return std::nullopt;

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "core/base/errc.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::shell {
 
@@ -18,10 +19,6 @@ class spool {
  public:
   static constexpr std::size_t held_bytes_max = 2 << 20;
 
-  spool() = default;
-  ~spool();
-  spool(const spool&) = delete;
-  spool& operator=(const spool&) = delete;
 
   // Error: unavailable, if the file cannot be written. The spool is then of no further use.
   std::optional<error> append(std::string_view bytes);
@@ -32,7 +29,7 @@ class spool {
  private:
   std::optional<error> open();
 
-  int descriptor_ = -1;
+  owned_descriptor descriptor_;
   std::uint64_t file_bytes_ = 0;
   std::string held_;  // what follows the file's bytes
 };

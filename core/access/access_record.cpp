@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text/hex.hpp"
 #include "core/base/text/units.hpp"
 #include "core/base/text/utf8.hpp"
 
@@ -146,7 +147,6 @@ std::string text_of(const rate_limits& limits) {
 
 std::string word_of(std::string_view name) {
   if (is_bare(name)) return std::string(name);
-  static constexpr char digits[] = "0123456789abcdef";
   std::string word = "'";
   while (!name.empty()) {
     const auto length = std::max<std::size_t>(utf8_sequence_bytes(name), 1);
@@ -155,7 +155,7 @@ std::string word_of(std::string_view name) {
       word += '\\';
       word += name.front();
     } else if (c < ' ' || c == 0x7f || (c >= 0x80 && length == 1)) {
-      word += {'\\', 'x', digits[c >> 4], digits[c & 15]};
+      append_hex_escape(word, name.front());
     } else {
       word += name.substr(0, length);
     }

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "core/base/text/units.hpp"
+#include "core/base/text/utf8.hpp"
 
 namespace kahuna::kv {
 
@@ -123,23 +124,19 @@ script_escape escape_at(std::string_view text) {
   return {first.size + second.size, 0x10000 + ((first.code - 0xD800) << 10) + (second.code - 0xDC00), true};
 }
 
-void append_escaped(std::string& text, script_escape escape) {
-  const int following = !escape.is_unicode || escape.code < 0x80 ? 0 : escape.code < 0x800 ? 1 : escape.code < 0x10000 ? 2 : 3;
-  constexpr std::uint32_t leads[] = {0, 0xC0, 0xE0, 0xF0};
-  text += static_cast<char>(leads[following] | escape.code >> (6 * following));
-  for (int i = following - 1; i >= 0; --i) text += static_cast<char>(0x80 | (escape.code >> (6 * i) & 0x3F));
-}
-
 }  // namespace
 
 std::size_t append_script_escape(std::string& to, std::string_view text) {
   const auto escape = escape_at(text);
-  if (escape.size != 0) append_escaped(to, escape);
+  if (escape.size == 0) return 0;
+  if (escape.is_unicode)
+    append_utf8(to, escape.code);
+  else
+    to += static_cast<char>(escape.code);
   return escape.size;
 }
 
-// Editors on Windows begin a file with a byte-order mark.
-script_lexer::script_lexer(std::string_view text) : text_(text), offset_(text.starts_with("\xEF\xBB\xBF") ? 3 : 0) {}
+script_lexer::script_lexer(std::string_view text) : text_(text), offset_(text.size() - without_mark(text).size()) {}
 
 script_token script_lexer::next() {
   using enum script_token_kind;

@@ -1,8 +1,8 @@
 #include "core/etcd/records.hpp"
 
-#include <cstdio>
 #include <set>
 
+#include "core/base/text/formatted.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::etcd {
@@ -24,11 +24,7 @@ void append_escaped(std::string& out, std::string_view key) {
   }
 }
 
-std::string digits_of(std::int64_t id) {
-  char digits[17];
-  std::snprintf(digits, sizeof digits, "%016llx", static_cast<unsigned long long>(id));
-  return digits;
-}
+std::string digits_of(std::int64_t id) { return formatted("{:016x}", static_cast<std::uint64_t>(id)); }
 
 }  // namespace
 

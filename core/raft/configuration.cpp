@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "core/base/big_endian.hpp"
+#include "core/base/byte_order.hpp"
 #include "core/base/check.hpp"
 #include "core/base/sorted_nodes.hpp"
 
@@ -30,14 +30,14 @@ std::vector<node_id> united(const std::vector<node_id>& a, const std::vector<nod
 void append_nodes(std::string& out, const std::vector<node_id>& nodes) {
   KAHUNA_CHECK(nodes.size() <= configuration_nodes_max, nodes.size());
   out.push_back(static_cast<char>(nodes.size()));
-  for (const auto node : nodes) append_number(out, node.value, 4);
+  for (const auto node : nodes) append_number<4>(out, node.value);
 }
 
 bool take_nodes(std::string_view& bytes, std::vector<node_id>& nodes) {
   if (bytes.empty()) return false;
-  const std::size_t count = take_number(bytes, 1);
+  const std::size_t count = take_number<1>(bytes);
   if (bytes.size() < 4 * count) return false;
-  for (std::size_t i = 0; i < count; ++i) nodes.push_back(node_id{static_cast<std::uint32_t>(take_number(bytes, 4))});
+  for (std::size_t i = 0; i < count; ++i) nodes.push_back(node_id{static_cast<std::uint32_t>(take_number<4>(bytes))});
   return true;
 }
 
@@ -62,7 +62,7 @@ shared_bytes encode_configuration(const configuration& members) {
   append_nodes(out, members.voters);
   append_nodes(out, members.outgoing);
   append_nodes(out, members.learners);
-  append_number(out, members.change_id, change_bytes);
+  append_number<change_bytes>(out, members.change_id);
   return shared_bytes(std::move(out));
 }
 
@@ -73,7 +73,7 @@ std::optional<configuration> decode_configuration(std::string_view bytes) {
   configuration members;
   if (!take_nodes(bytes, members.voters) || !take_nodes(bytes, members.outgoing) || !take_nodes(bytes, members.learners)) return std::nullopt;
   if (bytes.size() != (has_change ? change_bytes : 0) || !members.is_valid()) return std::nullopt;
-  members.change_id = take_number(bytes, bytes.size());
+  members.change_id = has_change ? take_number<change_bytes>(bytes) : 0;
   return members;
 }
 

@@ -4,12 +4,12 @@
 #include <lua5.4/lualib.h>
 
 #include <cmath>
-#include <cstdio>
 #include <initializer_list>
 #include <numbers>
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/base/text/formatted.hpp"
 #include "core/redis/lua_concatenation.hpp"
 #include "core/redis/lua_meter.hpp"
 
@@ -180,11 +180,7 @@ std::optional<std::string_view> string_at(lua_State* lua, int index) {
   return std::string_view(bytes, size);
 }
 
-std::string text_of_number(double number, int digits) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.*g", digits, number);
-  return text;
-}
+std::string text_of_number(double number, int digits) { return formatted("{:.{}g}", number, digits); }
 
 void open_library(lua_State* lua) {
   const auto top = lua_gettop(lua);

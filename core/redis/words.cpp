@@ -1,5 +1,7 @@
 #include "core/redis/words.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 
 #include "core/base/text/units.hpp"
@@ -37,7 +39,7 @@ bool take_element(std::string_view& pattern, char c) {
 }  // namespace
 
 bool is_word(const shared_bytes& word, std::string_view name) {
-  return std::ranges::equal(word.view(), name, [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b; });
+  return std::ranges::equal(word.view(), name, [](char a, char b) { return absl::ascii_tolower(a) == b; });
 }
 
 std::optional<std::int64_t> integer_in(std::string_view text) {

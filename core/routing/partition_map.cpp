@@ -1,10 +1,10 @@
 #include "core/routing/partition_map.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <iterator>
 #include <utility>
 
+#include "core/base/text/formatted.hpp"
 #include "core/routing/membership/formation.hpp"
 
 namespace kahuna::routing {
@@ -79,10 +79,8 @@ const member* find_member(const partition_map& map, std::string_view name) {
 
 // The lowest bits of the time are left out, since changes of the map count into them.
 std::string identity_of(const partition_map& map) {
-  const unsigned long long id = map.cluster_id, formed = formed_at_ms(map.version) >> 6;
-  char text[40];
-  const int size = formed == 0 ? std::snprintf(text, sizeof text, "%016llx", id) : std::snprintf(text, sizeof text, "%016llx-%010llx", id, formed);
-  return {text, static_cast<std::size_t>(size)};
+  const auto formed = formed_at_ms(map.version) >> 6;
+  return formed == 0 ? formatted("{:016x}", map.cluster_id) : formatted("{:016x}-{:010x}", map.cluster_id, formed);
 }
 
 bool is_former(const partition_map& map, node_id id) {

@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cstdio>
 #include <limits>
 #include <utility>
 #include <vector>
 
 #include "core/api/transaction_operation.hpp"
+#include "core/base/text/ascii.hpp"
+#include "core/base/text/formatted.hpp"
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/plain_expiry.hpp"
+#include "core/base/text/utf8.hpp"
 #include "core/script/conversions.hpp"
 #include "core/script/functions.hpp"
 
@@ -76,14 +78,8 @@ constexpr std::string_view advice_to_quote = "; put a key in quotes if it has ot
 std::string character_at(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text[0]);
   if (lead > ' ' && lead < 0x7F) return "the character " + script::quoted(text.substr(0, 1));
-  const auto size = static_cast<std::size_t>(std::countl_one(lead));  // 0 for ASCII
-  unsigned code = lead & (0x7FU >> size);
-  std::size_t read = 1;
-  for (; read < std::min(size, text.size()) && (text[read] & 0xC0) == 0x80; ++read) code = code << 6 | (text[read] & 0x3FU);
-  if (size == 1 || size > 4 || read < size) return "the byte " + script::quoted(text.substr(0, 1));
-  std::array<char, 32> name{};
-  static_cast<void>(std::snprintf(name.data(), name.size(), "the character U+%04X", code));
-  return name.data();
+  if (utf8_sequence_bytes(text) == 0) return "the byte " + script::quoted(text.substr(0, 1));
+  return formatted("the character U+{:04X}", std::uint32_t{first_code_point(text)});
 }
 
 const function* function_named(std::string_view name) {
@@ -93,11 +89,7 @@ const function* function_named(std::string_view name) {
 }
 
 // Of the first 32 bytes.
-std::string lowered(std::string_view word) {
-  std::string lower(word.substr(0, 32));
-  for (auto& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-  return lower;
-}
+std::string lowered(std::string_view word) { return to_lower(word.substr(0, 32)); }
 
 // Empty if none is near.
 std::string_view function_near(std::string_view name) {

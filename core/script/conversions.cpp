@@ -4,6 +4,8 @@
 #include <cmath>
 #include <limits>
 
+#include "core/base/text/hex.hpp"
+
 namespace kahuna::script {
 
 namespace {
@@ -61,14 +63,13 @@ whole_part whole_part_of(meter& counted, std::string_view user, const value& giv
 
 std::string quoted(std::string_view text) {
   constexpr std::size_t shown_bytes_max = 40;
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string shown = "'";
   for (const char c : text.substr(0, shown_bytes_max)) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= ' ' && byte < 0x7F)
       shown += c;
     else
-      shown += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+      append_hex_escape(shown, c);
   }
   return shown + (text.size() > shown_bytes_max ? "...'" : "'");
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/text/hex.hpp"
 #include "core/base/text/utf8.hpp"
 #include "core/script/conversions.hpp"
 #include "core/script/operators.hpp"
@@ -251,7 +252,7 @@ class json_task final : public task {
   }
 
   void write_piece_of_string() {
-    constexpr std::string_view escaped = "\"\\\b\f\n\r\t", letters = "\"\\bfnrt", digits = "0123456789abcdef";
+    constexpr std::string_view escaped = "\"\\\b\f\n\r\t", letters = "\"\\bfnrt";
     constexpr std::size_t escape_bytes_max = 6;
     char piece[piece_bytes + escape_bytes_max];
     char* out = piece;
@@ -265,7 +266,7 @@ class json_task final : public task {
       } else if (const auto index = escaped.find(rest[0]); index != std::string_view::npos) {
         for (const char c : {'\\', letters[index]}) *out++ = c;
       } else {
-        for (const char c : {'\\', 'u', '0', '0', digits[byte >> 4], digits[byte & 15]}) *out++ = c;
+        out = write_hex(rest.substr(0, 1), std::copy_n("\\u00", 4, out));
       }
       rest.remove_prefix(size);
     }

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
@@ -10,32 +9,17 @@
 
 namespace kahuna::messages {
 
-address_race::~address_race() {
-  for (const int socket : running_) ::close(socket);
-}
-
-address_race::address_race(address_race&& other) noexcept { *this = std::move(other); }
-
-address_race& address_race::operator=(address_race&& other) noexcept {
-  std::swap(waiting_, other.waiting_);
-  std::swap(running_, other.running_);
-  std::swap(began_at_, other.began_at_);
-  std::swap(failure_, other.failure_);
-  return *this;
-}
-
 void address_race::begin_next(instant now) {
   const auto address = std::move(waiting_.front());
   waiting_.erase(waiting_.begin());
   const auto* raw = reinterpret_cast<const sockaddr*>(address.data());
-  const int socket = ::socket(raw->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  owned_descriptor socket(::socket(raw->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket >= 0 && (::connect(socket, raw, static_cast<socklen_t>(address.size())) == 0 || errno == EINPROGRESS)) {
-    running_.push_back(socket);
+    running_.push_back(std::move(socket));
     began_at_ = now;
     return;
   }
   failure_ = std::strerror(errno);
-  if (socket >= 0) ::close(socket);
 }
 
 int address_race::look(instant now) {
@@ -46,16 +30,15 @@ int address_race::look(instant now) {
         ++i;
         continue;
       }
-      const int socket = running_[i];
+      auto socket = std::move(running_[i]);
       running_.erase(running_.begin() + static_cast<std::ptrdiff_t>(i));
       int failure = 0;
       socklen_t length = sizeof failure;
       if (::getsockopt(socket, SOL_SOCKET, SO_ERROR, &failure, &length) == 0 && failure == 0) {
         *this = address_race();
-        return socket;
+        return socket.release();
       }
       failure_ = std::strerror(failure);
-      ::close(socket);
     }
     if (waiting_.empty() || (!running_.empty() && now - began_at_ < head_start)) return -1;
     begin_next(now);

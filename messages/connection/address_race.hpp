@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/time.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::messages {
 
@@ -16,9 +17,6 @@ class address_race {
   address_race() = default;
   // `addresses`: bytes of sockaddr, the preferred first.
   explicit address_race(std::vector<std::string> addresses) : waiting_(std::move(addresses)) {}
-  ~address_race();
-  address_race(address_race&& other) noexcept;
-  address_race& operator=(address_race&& other) noexcept;
 
   // Returns a connected socket, owned by the caller; -1: none yet.
   int look(instant now);
@@ -32,7 +30,7 @@ class address_race {
   void begin_next(instant now);
 
   std::vector<std::string> waiting_;
-  std::vector<int> running_;
+  std::vector<owned_descriptor> running_;
   instant began_at_{};
   std::string failure_;
 };

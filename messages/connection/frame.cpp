@@ -12,12 +12,6 @@ namespace {
 
 bool is_known(std::uint8_t kind) { return !senders_of(static_cast<frame_kind>(kind)).is_empty(); }
 
-std::uint32_t read_u32(std::string_view bytes) {
-  std::uint32_t number = 0;
-  for (std::size_t i = 0; i < 4; ++i) number |= static_cast<std::uint32_t>(static_cast<std::uint8_t>(bytes[i])) << (8 * i);
-  return number;
-}
-
 // The first bytes are no length of a frame.
 std::string why_no_frame(std::string_view first, std::uint32_t length, std::uint32_t bound) {
   if (security::is_http_answer(first)) return std::string(security::http_advice);
@@ -37,7 +31,7 @@ void make_room(std::string& buffer, std::size_t more, std::size_t frame_bytes) {
 
 std::vector<char> bytes_of(const frame& whole) {
   std::vector<char> bytes(frame_header_bytes + 1 + whole.body.size());
-  for (std::size_t i = 0; i < frame_header_bytes; ++i) bytes[i] = static_cast<char>((1 + whole.body.size()) >> (8 * i));
+  store_number<frame_header_bytes, little_endian>(bytes.data(), 1 + whole.body.size());
   bytes[frame_header_bytes] = static_cast<char>(whole.kind);
   whole.body.copy(bytes.data() + frame_header_bytes + 1, whole.body.size());
   return bytes;
@@ -67,7 +61,7 @@ std::optional<frame> frame_reader::cut_frame() {
     missing_bytes_ = frame_bytes_ = 0;
     const auto rest = std::string_view(buffer_).substr(taken_);
     if (rest.size() < frame_header_bytes) return std::nullopt;
-    const auto said = read_u32(rest);
+    const auto said = static_cast<std::uint32_t>(load_number<4, little_endian>(rest.data()));
     const bool is_part = (said & part_flag) != 0;
     const auto length = said & ~part_flag;
     if (length == 0 || length > bound_) {
@@ -99,7 +93,7 @@ void frame_reader::take_part(frame_kind kind, std::string_view body) {
     return;
   }
   const auto bytes = body.substr(part_rest_bytes);
-  const std::size_t rest = read_u32(body);
+  const std::size_t rest = load_number<4, little_endian>(body.data());
   const auto whole = bytes.size() + rest;
   if (!is_in_parts()) {
     if (whole >= bound_) {

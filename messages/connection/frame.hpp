@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/byte_order.hpp"
 #include "core/base/check.hpp"
 #include "core/base/errc.hpp"
 #include "messages/codec/codec.hpp"
@@ -94,8 +95,7 @@ void append_frame(Buffer& out, frame_kind kind, const Body& body, format_level l
   out.resize(start + frame_header_bytes);
   out.push_back(static_cast<char>(kind));
   encode_to(out, body, level);
-  const auto length = static_cast<std::uint32_t>(out.size() - start - frame_header_bytes);
-  for (std::size_t i = 0; i < frame_header_bytes; ++i) out[start + i] = static_cast<char>(length >> (8 * i));
+  store_number<frame_header_bytes, little_endian>(&out[start], out.size() - start - frame_header_bytes);
 }
 
 }  // namespace kahuna::messages

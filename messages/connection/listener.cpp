@@ -10,6 +10,8 @@
 #include <cstring>
 #include <memory>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::messages {
 
 namespace {
@@ -31,16 +33,13 @@ bool is_loopback(const addrinfo& address) {
 
 // The socket, or -1 with errno.
 int try_listen(const addrinfo& address) {
-  const int socket = ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  owned_descriptor socket(::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket < 0) return -1;
   // Lets a restarted node have its port at once, and [::] accept IPv4 too.
   const int on = 1, off = 0;
   ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   if (address.ai_family == AF_INET6) ::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-  if (::bind(socket, address.ai_addr, address.ai_addrlen) == 0 && ::listen(socket, SOMAXCONN) == 0) return socket;
-  const int why = errno;
-  ::close(socket);
-  errno = why;
+  if (::bind(socket, address.ai_addr, address.ai_addrlen) == 0 && ::listen(socket, SOMAXCONN) == 0) return socket.release();
   return -1;
 }
 

@@ -38,21 +38,17 @@ std::size_t raise_open_files_max() {
 connection_taker::connection_taker(std::size_t kept_free)
     : numbers_end_(static_cast<int>(open_files_max() - std::min(open_files_max(), kept_free))), spare_(open_spare()) {}
 
-connection_taker::~connection_taker() {
-  if (spare_ >= 0) ::close(spare_);
-}
-
 connection_taker::taken connection_taker::take(int listening) {
-  int socket = ::accept4(listening, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (socket >= 0 && socket < numbers_end_) return {socket, false};
+  owned_descriptor socket(::accept4(listening, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+  if (socket >= 0 && socket < numbers_end_) return {socket.release(), false};
   if (socket < 0) {
     if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED) return {};
-    if (spare_ >= 0) ::close(std::exchange(spare_, -1));
-    socket = ::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC);
+    spare_.reset();
+    socket.reset(::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC));
   }
   const bool was_closed = socket >= 0;
-  if (was_closed) ::close(socket);
-  if (spare_ < 0) spare_ = open_spare();
+  socket.reset();
+  if (spare_ < 0) spare_.reset(open_spare());
   // The machine is out of memory, or other threads were faster: wait a moment.
   if (!was_closed) ::poll(nullptr, 0, 1);
   return {-1, was_closed};

@@ -3,6 +3,8 @@
 
 #include <cstddef>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::messages {
 
 std::size_t open_files_max();
@@ -16,9 +18,6 @@ std::size_t raise_open_files_max();
 class connection_taker {
  public:
   explicit connection_taker(std::size_t kept_free);
-  ~connection_taker();
-  connection_taker(const connection_taker&) = delete;
-  connection_taker& operator=(const connection_taker&) = delete;
 
   struct taken {
     int socket = -1;  // non-blocking, owned by the caller; -1: none, or closed
@@ -28,7 +27,7 @@ class connection_taker {
 
  private:
   int numbers_end_;
-  int spare_;  // closed for a moment to accept a connection without another free descriptor
+  owned_descriptor spare_;  // closed for a moment to accept a connection without another free descriptor
 };
 
 }  // namespace kahuna::messages

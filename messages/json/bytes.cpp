@@ -1,7 +1,6 @@
 #include "messages/json/bytes.hpp"
 
-#include <algorithm>
-#include <array>
+#include <absl/strings/escaping.h>
 
 #include "core/base/text/utf8.hpp"
 #include "messages/json/escapes.hpp"
@@ -9,8 +8,6 @@
 namespace kahuna::json {
 
 namespace {
-
-constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 std::string dumped(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
 
@@ -40,6 +37,13 @@ void append_value(std::string& line, const value& what) {
   line += what.is_object() ? '}' : ']';
 }
 
+// Abseil skips blanks and takes dots for padding. The result is then too short for its text, which must have no padding.
+std::optional<std::string> decoded(bool (*unescape)(absl::string_view, std::string*), std::string_view text) {
+  std::string bytes;
+  if (!unescape({text.data(), text.size()}, &bytes) || (4 * bytes.size() + 2) / 3 != text.size()) return std::nullopt;
+  return bytes;
+}
+
 }  // namespace
 
 void put_bytes(value& object, const std::string& name, std::string_view bytes) {
@@ -49,60 +53,15 @@ void put_bytes(value& object, const std::string& name, std::string_view bytes) {
     object[name + "_base64"] = to_base64(bytes);
 }
 
-std::string to_base64(std::string_view bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const auto byte = [&](std::size_t at) { return at < bytes.size() ? static_cast<unsigned char>(bytes[at]) : 0u; };
-    const unsigned group = byte(i) << 16 | byte(i + 1) << 8 | byte(i + 2);
-    text += alphabet[group >> 18];
-    text += alphabet[group >> 12 & 63];
-    text += i + 1 < bytes.size() ? alphabet[group >> 6 & 63] : '=';
-    text += i + 2 < bytes.size() ? alphabet[group & 63] : '=';
-  }
-  return text;
-}
+std::string to_base64(std::string_view bytes) { return absl::Base64Escape({bytes.data(), bytes.size()}); }
 
 std::optional<std::string> from_base64(std::string_view text) {
-  static const auto values = [] {
-    std::array<int, 256> table{};
-    table.fill(-1);
-    for (std::size_t i = 0; i < alphabet.size(); ++i) table[static_cast<unsigned char>(alphabet[i])] = static_cast<int>(i);
-    return table;
-  }();
-  while (text.ends_with('=')) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
-  std::string bytes;
-  bytes.reserve(text.size() / 4 * 3 + 2);
-  unsigned group = 0;
-  int bits = 0;
-  for (const char c : text) {
-    const int digit = values[static_cast<unsigned char>(c)];
-    if (digit < 0) return std::nullopt;
-    group = group << 6 | static_cast<unsigned>(digit);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes += static_cast<char>(group >> bits & 0xff);
-  }
-  return bytes;
+  return decoded(absl::Base64Unescape, text.substr(0, text.find_last_not_of('=') + 1));
 }
 
-std::string to_base64url(std::string_view bytes) {
-  auto text = to_base64(bytes);
-  std::replace(text.begin(), text.end(), '+', '-');
-  std::replace(text.begin(), text.end(), '/', '_');
-  text.erase(text.find_last_not_of('=') + 1);
-  return text;
-}
+std::string to_base64url(std::string_view bytes) { return absl::WebSafeBase64Escape({bytes.data(), bytes.size()}); }
 
-std::optional<std::string> from_base64url(std::string_view text) {
-  if (text.find_first_of("+/=") != text.npos) return std::nullopt;
-  std::string standard(text);
-  std::replace(standard.begin(), standard.end(), '-', '+');
-  std::replace(standard.begin(), standard.end(), '_', '/');
-  return from_base64(standard);
-}
+std::optional<std::string> from_base64url(std::string_view text) { return decoded(absl::WebSafeBase64Unescape, text); }
 
 std::string to_line(const value& what) {
   std::string line;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/text/formatted.hpp"
 #include "messages/json/answers.hpp"
 
 namespace kahuna::json {
@@ -50,11 +51,6 @@ void put_holders(value& object, const std::vector<kv::lock_holder>& holders) {
   object["holders"] = std::move(rows);
 }
 
-std::string session_name(std::uint64_t number) {
-  static constexpr std::string_view digits = "0123456789abcdef";
-  std::string name(16, '0');
-  for (auto at = name.rbegin(); at != name.rend(); ++at, number >>= 4) *at = digits[number & 15];
-  return name;
-}
+std::string session_name(std::uint64_t number) { return formatted("{:016x}", number); }
 
 }  // namespace kahuna::json

@@ -1,7 +1,6 @@
 #include "messages/json/reader.hpp"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -37,35 +36,6 @@ class noting_iterator {
   const char** reached_;
 };
 
-// A value of other programs that is not JSON.
-struct foreign_word {
-  std::string_view word;
-  std::string_view advice;
-};
-
-constexpr std::string_view for_no_number = "write null, or text in double quotes";
-constexpr std::array<foreign_word, 10> foreign_words{{{"NaN", for_no_number},
-                                                      {"nan", for_no_number},
-                                                      {"Infinity", for_no_number},
-                                                      {"Inf", for_no_number},
-                                                      {"inf", for_no_number},
-                                                      {"True", "write true"},
-                                                      {"False", "write false"},
-                                                      {"None", "write null"},
-                                                      {"undefined", "write null"},
-                                                      {"nil", "write null"}}};
-
-bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-
-// Returns the word around a byte, if any.
-std::string_view word_at(std::string_view text, std::size_t at) {
-  auto begin = std::min(at, text.size());
-  auto end = begin;
-  while (begin > 0 && is_letter(text[begin - 1])) --begin;
-  while (end < text.size() && is_letter(text[end])) ++end;
-  return text.substr(begin, end - begin);
-}
-
 // Returns the readable part of "… while parsing value - invalid literal; last read: 'N'".
 std::string cause_in(std::string_view message) {
   if (const auto dash = message.find(" - "); dash != std::string_view::npos) message.remove_prefix(dash + 3);
@@ -74,9 +44,6 @@ std::string cause_in(std::string_view message) {
 
 std::string describe(std::string_view text, std::size_t at, std::string_view message) {
   if (at >= text.size()) return "the text ends before its value does";
-  const auto word = word_at(text, at);
-  for (const auto& foreign : foreign_words)
-    if (word == foreign.word) return std::string(word) + " is no JSON; " + std::string(foreign.advice);
   if (text[at] == '\'') return "JSON has text in double quotes, not in single ones";
   const auto before = at == 0 ? std::string_view::npos : text.find_last_not_of(blanks, at - 1);
   if ((text[at] == '}' || text[at] == ']') && before != std::string_view::npos && text[before] == ',')

@@ -17,9 +17,12 @@
 #include <utility>
 
 #include "core/access/access_record.hpp"
+#include "core/base/text/hex.hpp"
 #include "core/routing/addressing.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "messages/security/openssl_handles.hpp"
 #include "messages/security/pem_files.hpp"
+#include "messages/security/scram.hpp"
 
 namespace kahuna::security {
 
@@ -96,13 +99,8 @@ certificate_handle begin_certificate(const std::string& name, EVP_PKEY* key, sys
 result<signer> make_authority(std::chrono::hours good_for) {
   signer made;
   made.key.reset(EVP_EC_gen("P-256"));
-  std::array<unsigned char, 4> mark{};
-  RAND_bytes(mark.data(), static_cast<int>(mark.size()));
-  std::string name = "Kahuna authority ";  // differs between clusters, so that errors name the right one
-  for (const auto byte : mark) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    name += {digits[byte >> 4], digits[byte & 15]};
-  }
+  // The name differs between clusters, so that errors name the right one.
+  const auto name = "Kahuna authority " + to_hex(random_bytes(4));
   if (made.key != nullptr) made.certificate = begin_certificate(name, made.key.get(), system_clock::now() + good_for);
   auto* certificate = made.certificate.get();
   if (certificate == nullptr || X509_set_issuer_name(certificate, X509_get_subject_name(certificate)) != 1 ||
@@ -146,11 +144,10 @@ std::optional<error> write_file(const std::string& path, BIO* from, mode_t mode)
     return why;
   };
   ::unlink(unfinished.c_str());  // left by an interrupted run
-  const int descriptor = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  const owned_descriptor descriptor(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
   if (descriptor < 0) return failed();
   const bool is_written = ::fchmod(descriptor, mode) == 0 && ::write(descriptor, bytes, size) == static_cast<ssize_t>(size) &&
                           ::fsync(descriptor) == 0;
-  ::close(descriptor);
   if (!is_written || std::rename(unfinished.c_str(), path.c_str()) != 0) return failed();
   return std::nullopt;
 }

@@ -1,10 +1,9 @@
 #include "messages/security/identity.hpp"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <vector>
 
+#include "core/base/text/ascii.hpp"
 #include "core/routing/addressing.hpp"
 #include "messages/security/openssl_handles.hpp"
 
@@ -36,7 +35,7 @@ std::vector<std::string_view> uris_in(const GENERAL_NAMES* names) {
 // Schemes have no case (RFC 3986, section 3.1).
 bool is_own_uri(std::string_view uri) {
   constexpr std::string_view scheme = "kahuna:";
-  return uri.size() >= scheme.size() && ::strncasecmp(uri.data(), scheme.data(), scheme.size()) == 0;
+  return to_lower(uri.substr(0, scheme.size())) == scheme;
 }
 
 }  // namespace

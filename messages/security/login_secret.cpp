@@ -10,6 +10,8 @@
 #include <thread>
 #include <utility>
 
+#include "core/base/text/utf8.hpp"
+
 namespace kahuna::security {
 
 namespace {
@@ -58,8 +60,7 @@ login_secret::login_secret(std::string user, std::string_view password) : user_(
   const auto add = [&](std::string_view reading) {
     readings_.push_back(std::make_shared<const secret_bytes>(secret_bytes::copy_of(reading)));
   };
-  const auto text = text_of_file(password);
-  if (auto line = text.view(); line != password) {
+  if (auto line = without_mark(password); line != password) {
     if (line.ends_with('\n')) line.remove_suffix(1);
     if (line.ends_with('\r')) line.remove_suffix(1);
     add(line);

@@ -14,7 +14,8 @@
 #include <string_view>
 #include <utility>
 
-#include "core/base/text/utf16.hpp"
+#include "core/base/text/utf8.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "messages/security/secret_bytes.hpp"
 
 namespace kahuna::security {
@@ -48,10 +49,8 @@ std::string why_open_to_others(const std::string& path, int descriptor, const st
 // Makes a file saved by an editor readable for OpenSSL, which silently skips a certificate after a byte-order mark, even in the
 // middle of joined files.
 secret_bytes pem_of(secret_bytes file) {
-  constexpr std::string_view mark = "\xef\xbb\xbf";
-  if (utf16_mark(file.view())) file = text_of_file(file.view());
-  for (auto at = file.view().find(mark); at != std::string_view::npos; at = file.view().find(mark, at))
-    std::fill_n(file.data() + at, mark.size(), '\n');
+  for (auto at = file.view().find(utf8_mark); at != std::string_view::npos; at = file.view().find(utf8_mark, at))
+    std::fill_n(file.data() + at, utf8_mark.size(), '\n');
   return file;
 }
 
@@ -62,12 +61,8 @@ result<secret_bytes> read_file(const std::string& path, bool is_secret) {
                  (is_denied ? "; allow this program's user or group to read it (in Kubernetes by the pod's fsGroup)"
                             : "; a folder for --certs has ca.crt, tls.crt and tls.key, as created by kahuna-cli certs"));
   };
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  const owned_descriptor descriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (descriptor < 0) return unreadable();
-  struct closer {
-    int descriptor;
-    ~closer() { ::close(descriptor); }
-  } const closing{descriptor};
   struct stat file{};
   if (::fstat(descriptor, &file) != 0) return unreadable();
   if (!S_ISREG(file.st_mode) || file.st_size > file_bytes_max)
@@ -81,6 +76,7 @@ result<secret_bytes> read_file(const std::string& path, bool is_secret) {
     if (count == 0) return wrong(path + ": is being written; try again");
     taken += static_cast<std::size_t>(count);
   }
+  if (!is_utf8_text(bytes.view())) return wrong(path + not_utf8_text + ", in PEM format");
   return pem_of(std::move(bytes));
 }
 

@@ -10,7 +10,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/byte_order.hpp"
 #include "core/base/check.hpp"
+#include "core/base/text/hex.hpp"
 
 namespace kahuna::security {
 
@@ -45,10 +47,6 @@ std::string sha256(std::string_view text) {
   std::string digest(digest_bytes, '\0');
   SHA256(bytes_of(text), text.size(), reinterpret_cast<unsigned char*>(digest.data()));
   return digest;
-}
-
-void append_number(std::string& text, std::uint64_t number) {
-  for (int shift = 0; shift < 64; shift += 8) text.push_back(static_cast<char>(number >> shift));
 }
 
 std::size_t characters_of(std::string_view utf8) {
@@ -100,16 +98,10 @@ result<access::verifier> make_verifier(std::string_view password) {
 }
 
 secret_bytes make_secret() {
-  constexpr std::string_view digits = "0123456789abcdef";
   secret_bytes drawn(secret_digits / 2);
   KAHUNA_CHECK(RAND_priv_bytes(reinterpret_cast<unsigned char*>(drawn.data()), static_cast<int>(drawn.size())) == 1);
   secret_bytes secret(secret_start.size() + secret_digits);
-  auto* end = std::copy(secret_start.begin(), secret_start.end(), secret.data());
-  for (const char c : drawn.view()) {
-    const auto byte = static_cast<unsigned char>(c);
-    *end++ = digits[byte >> 4];
-    *end++ = digits[byte & 15];
-  }
+  write_hex(drawn.view(), std::copy(secret_start.begin(), secret_start.end(), secret.data()));
   return secret;
 }
 
@@ -152,10 +144,10 @@ access::verifier decoy_verifier(std::string_view key, std::string_view user) {
 std::string text_of(const login_terms& terms) {
   std::string text = "kahuna login";
   for (const auto part : {terms.user, terms.nonce, terms.salt, terms.binding}) {
-    append_number(text, part.size());
+    append_number<8, little_endian>(text, part.size());
     text += part;
   }
-  append_number(text, terms.cost);
+  append_number<8, little_endian>(text, terms.cost);
   return text;
 }
 

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/text/utf16.hpp"
-
 namespace kahuna::security {
 
 secret_bytes secret_bytes::copy_of(std::string_view original) {
@@ -32,17 +30,6 @@ void wipe(std::string& text) {
   text.resize(text.capacity());
   OPENSSL_cleanse(text.data(), text.size());
   text.clear();
-}
-
-secret_bytes text_of_file(std::string_view bytes) {
-  constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
-  if (utf16_mark(bytes)) {
-    auto decoded = from_utf16(bytes);
-    auto text = secret_bytes::copy_of(decoded);
-    wipe(decoded);
-    return text;
-  }
-  return secret_bytes::copy_of(bytes.substr(bytes.starts_with(utf8_mark) ? utf8_mark.size() : 0));
 }
 
 bool is_same(std::string_view a, std::string_view b) {

@@ -36,9 +36,6 @@ class secret_bytes {
 // Overwrites the string's buffer, and empties the string.
 void wipe(std::string& text);
 
-// Returns the text of a small file, without a byte-order mark; converts UTF-16 with a mark to UTF-8.
-secret_bytes text_of_file(std::string_view bytes);
-
 // Takes the same time for all values of a length.
 bool is_same(std::string_view a, std::string_view b);
 

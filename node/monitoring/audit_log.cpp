@@ -12,6 +12,7 @@
 
 #include "actors/node_clock.hpp"
 #include "messages/json/bytes.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "messages/wall_clock.hpp"
 
 namespace kahuna::node {
@@ -56,9 +57,6 @@ class audit_log::file {
     if (auto failure = opened->open_anew()) return std::move(*failure);
     return opened;
   }
-  ~file() { ::close(descriptor_); }
-  file(const file&) = delete;
-  file& operator=(const file&) = delete;
 
   // Reopens the file if it was renamed or deleted. If that fails, the old one stays in use.
   std::optional<error> follow_name() {
@@ -95,23 +93,18 @@ class audit_log::file {
       return error{errc::invalid_argument, path_ + ": " + why + "; choose another --audit-log"};
     };
     // Opening a pipe must not wait for its reader.
-    const int opened =
-        ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY, S_IRUSR | S_IWUSR);
+    owned_descriptor opened(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY, S_IRUSR | S_IWUSR));
     if (opened < 0) return wrong(std::string("can't be written: ") + std::strerror(errno));
     struct stat found{};
-    if (::fstat(opened, &found) != 0 || !S_ISREG(found.st_mode)) {
-      ::close(opened);
-      return wrong("is not a file");
-    }
-    if (descriptor_ >= 0) ::close(descriptor_);
-    descriptor_ = opened;
+    if (::fstat(opened, &found) != 0 || !S_ISREG(found.st_mode)) return wrong("is not a file");
+    descriptor_ = std::move(opened);
     device_ = found.st_dev;
     number_ = found.st_ino;
     return std::nullopt;
   }
 
   const std::string path_;
-  int descriptor_ = -1;
+  owned_descriptor descriptor_;
   dev_t device_ = 0;
   ino_t number_ = 0;
 };

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstdio>
 #include <utility>
 
+#include "core/base/text/formatted.hpp"
 #include "messages/json/cluster.hpp"
 #include "messages/security/secret_bytes.hpp"
 #include "node/monitoring/http_guard.hpp"
@@ -20,12 +20,6 @@ struct reply {
   std::string_view type = text_type;
   std::string body{};
 };
-
-std::string hexadecimal(std::uint64_t number) {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(number));
-  return text;
-}
 
 std::optional<std::string> known_name_of(const routing::partition_map& map, node_id id) {
   const auto* member = routing::find_member(map, id);
@@ -89,7 +83,7 @@ void tell(ports::exchange& asking, reply what) {
 }  // namespace
 
 std::string cluster_json(node_id self, const actors::node_status& status) {
-  json::cluster told{hexadecimal(status.map.cluster_id), known_name_of(status.map, self), {}, {}};
+  json::cluster told{formatted("{:016x}", status.map.cluster_id), known_name_of(status.map, self), {}, {}};
   for (const auto& member : status.map.members) told.members.push_back(told_member(member, status));
   for (const auto& known : status.leaders) told.partitions.push_back(told_partition(known, status));
   json::value out;

@@ -2,7 +2,6 @@
 
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include <cstddef>
 #include <cstring>
@@ -18,15 +17,9 @@ systemd_notify::systemd_notify(const char* socket_path) {
   const bool is_abstract = path.front() == '@';
   if (is_abstract) address.sun_path[0] = '\0';
   const auto length = offsetof(sockaddr_un, sun_path) + path.size() + (is_abstract ? 0 : 1);
-  socket_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (socket_ < 0 || ::connect(socket_, reinterpret_cast<const sockaddr*>(&address), static_cast<socklen_t>(length)) == 0)
-    return;
-  ::close(socket_);
-  socket_ = -1;
-}
-
-systemd_notify::~systemd_notify() {
-  if (socket_ >= 0) ::close(socket_);
+  socket_.reset(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (socket_ >= 0 && ::connect(socket_, reinterpret_cast<const sockaddr*>(&address), static_cast<socklen_t>(length)) != 0)
+    socket_.reset();
 }
 
 void systemd_notify::tell_started() { static_cast<void>(send("READY=1")); }

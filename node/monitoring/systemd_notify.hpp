@@ -4,15 +4,14 @@
 
 #include <string>
 
+#include "messages/os/owned_descriptor.hpp"
+
 namespace kahuna::node {
 
 class systemd_notify {
  public:
   // `socket_path`: the value of NOTIFY_SOCKET; null: no manager. A leading @ means an abstract name.
   explicit systemd_notify(const char* socket_path);
-  ~systemd_notify();
-  systemd_notify(const systemd_notify&) = delete;
-  systemd_notify& operator=(const systemd_notify&) = delete;
 
   bool is_wanted() const { return socket_ >= 0; }
 
@@ -26,7 +25,7 @@ class systemd_notify {
   // False: the manager has not read earlier messages, and does not get this one.
   bool send(const std::string& message) const;
 
-  int socket_ = -1;
+  owned_descriptor socket_;
   std::string status_;
 };
 

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "config/version.hpp"
+#include "core/base/text/formatted.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "node/recovery/stopped_node.hpp"
 #include "persistence/backup/backup_file.hpp"
@@ -44,9 +45,7 @@ std::uint64_t copies_needed(const stopped_node& node, partition_id partition) {
 backup::file_head head_of(const stopped_node& node) {
   backup::file_head head;
   head.kind = backup::file_kind::rescue;
-  char cluster[17];
-  std::snprintf(cluster, sizeof cluster, "%016llx", static_cast<unsigned long long>(node.map().cluster_id));
-  head.cluster = cluster;
+  head.cluster = formatted("{:016x}", node.map().cluster_id);
   head.program = config::version;
   head.partitions = node.map().partitions;
   head.formed_at_ms = routing::formed_at_ms(node.map().version);

@@ -42,14 +42,13 @@ blocking_connection::blocking_connection(const std::string& address, clock::dura
   auto found = messages::name_lookup::begin(target->host, std::to_string(target->port))->wait_until(clock::now() + messages::outbound_settings().lookup_timeout);
   if (!found || found->addresses.empty()) return;
   deadline_ = clock::now() + patience;
-  descriptor_ = connect_to(std::move(found->addresses), deadline_);
+  descriptor_.reset(connect_to(std::move(found->addresses), deadline_));
 }
 
 blocking_connection::~blocking_connection() {
   if (descriptor_ < 0) return;
   if (const auto& farewell = stream_.farewell(); !farewell.empty())
     static_cast<void>(::send(descriptor_, farewell.data(), farewell.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
-  ::close(descriptor_);
 }
 
 bool blocking_connection::flush() {

@@ -8,6 +8,7 @@
 
 #include "messages/connection/framed_stream.hpp"
 #include "messages/connection/outbound_connection.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "messages/security/credentials.hpp"
 
 namespace kahuna::node {
@@ -45,7 +46,7 @@ class blocking_connection {
   bool flush();
 
   clock::time_point deadline_;
-  int descriptor_ = -1;
+  owned_descriptor descriptor_;
   messages::framed_stream stream_{messages::frame_bytes_max(0)};
 };
 

@@ -36,13 +36,14 @@ result<std::uint16_t> reserve_port() {
   for (int tries = 0; tries < 1000; ++tries) {
     const auto port = std::uniform_int_distribution<std::uint16_t>(30'100, 32'767)(dice);
     const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
-    const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    owned_descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     if (socket < 0) break;
     const int on = 1;
     if (::bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
-        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0)
+        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0) {
+      static_cast<void>(socket.release());  // stays bound as long as the process runs
       return port;
-    ::close(socket);
+    }
   }
   return failed_to("find a free port");
 }
@@ -97,24 +98,25 @@ result<std::unique_ptr<temporary_node>> temporary_node::prepare(config::node_opt
   auto folder = std::string(place != nullptr && *place != '\0' ? place : "/tmp") + "/kahuna-XXXXXX";
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return failed_to("make a pipe");
+  const owned_descriptor of_cleaner(ends[0]);
+  owned_descriptor lifeline(ends[1]);
   if (const auto pattern = folder; ::mkdtemp(folder.data()) == nullptr)
     return failed_to("make the folder " + pattern + " (TMPDIR names another place)");
   const auto node = ::getpid();
   const auto cleaner = ::fork();
-  if (cleaner == 0) clean_up_after(node, parent, ends[0], folder);
+  if (cleaner == 0) clean_up_after(node, parent, of_cleaner, folder);
   if (cleaner < 0) {
     auto why = failed_to("start a process");
     ::rmdir(folder.c_str());
     return why;
   }
-  ::close(ends[0]);
   options.data_dir = folder;
   skip_syncs();
-  return std::unique_ptr<temporary_node>(new temporary_node(cleaner, ends[1]));
+  return std::unique_ptr<temporary_node>(new temporary_node(cleaner, lifeline.release()));
 }
 
 temporary_node::~temporary_node() {
-  ::close(lifeline_);
+  lifeline_.reset();
   ::waitpid(cleaner_, nullptr, 0);
 }
 

@@ -8,6 +8,7 @@
 
 #include "config/node_options.hpp"
 #include "core/base/errc.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::node {
 
@@ -27,7 +28,7 @@ class temporary_node {
   temporary_node(pid_t cleaner, int lifeline) : cleaner_(cleaner), lifeline_(lifeline) {}
 
   pid_t cleaner_;
-  int lifeline_;  // the cleaner removes the folder once this is closed, however the node ends
+  owned_descriptor lifeline_;  // the cleaner removes the folder once this is closed, however the node ends
 };
 
 }  // namespace kahuna::node

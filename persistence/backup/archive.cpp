@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <functional>
 #include <map>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/text/formatted.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::backup {
@@ -292,10 +293,7 @@ std::vector<std::size_t> archive::outdated(std::uint64_t now_ms, std::uint64_t k
 }
 
 std::string name_of(const file_head& head) {
-  std::array<char, 8> milliseconds{};
-  std::snprintf(milliseconds.data(), milliseconds.size(), ".%03uZ", static_cast<unsigned>(unix_ms(head.as_of) % 1000));
-  return date_of(head.as_of, "%Y%m%dT%H%M%S") + milliseconds.data() + '.' + std::string(to_string(head.kind)) +
-         std::string(file_ending);
+  return formatted("{}.{:03}Z.{}{}", date_of(head.as_of, "%Y%m%dT%H%M%S"), unix_ms(head.as_of) % 1000, to_string(head.kind), file_ending);
 }
 
 }  // namespace kahuna::backup

@@ -7,7 +7,9 @@
 #include <cstdio>
 #include <ctime>
 
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
+#include "messages/os/owned_descriptor.hpp"
 
 namespace kahuna::persistence {
 
@@ -20,11 +22,10 @@ void info_log_file::Logv(const char* format, va_list arguments) {
   const auto line = format_utc(static_cast<std::uint64_t>(std::time(nullptr)) * 1000, "%FT%TZ ") + text.data() + '\n';
 
   const std::lock_guard guard(lock_);
-  const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  const owned_descriptor file(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
   if (file < 0) return;
   if (::write(file, line.data(), line.size()) > 0 && ::lseek(file, 0, SEEK_CUR) >= bytes_max)
     static_cast<void>(std::rename(path_.c_str(), (path_ + ".old").c_str()));
-  ::close(file);
 }
 
 }  // namespace kahuna::persistence

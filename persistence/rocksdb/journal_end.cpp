@@ -5,6 +5,7 @@
 #include <istream>
 #include <string>
 
+#include "core/base/byte_order.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {
@@ -20,12 +21,6 @@ constexpr std::uint64_t sequence_max = (std::uint64_t{1} << 56) - 1;
 enum class kind : std::uint8_t { full = 1, first = 2, middle = 3, last = 4 };
 
 bool begins_a_batch(kind k) { return k == kind::full || k == kind::first; }
-
-std::uint64_t little_endian(std::string_view bytes, std::size_t at, std::size_t count) {
-  std::uint64_t number = 0;
-  for (std::size_t i = 0; i < count; ++i) number |= std::uint64_t{static_cast<unsigned char>(bytes[at + i])} << (8 * i);
-  return number;
-}
 
 std::uint32_t unmasked(std::uint32_t crc) {
   const auto rotated = crc - 0xa282ead8u;
@@ -52,9 +47,9 @@ std::optional<record> record_at(std::string_view file, std::size_t position) {
   if (position >= limit || limit - position < header_bytes) return std::nullopt;
   const auto what = static_cast<unsigned char>(file[position + kind_at]);
   if (what < static_cast<unsigned char>(kind::full) || what > static_cast<unsigned char>(kind::last)) return std::nullopt;
-  const auto length = static_cast<std::size_t>(little_endian(file, position + 4, 2));
+  const auto length = static_cast<std::size_t>(load_number<2, little_endian>(&file[position + 4]));
   if (length > limit - position - header_bytes) return std::nullopt;
-  if (unmasked(static_cast<std::uint32_t>(little_endian(file, position, 4))) != crc32c(file.substr(position + kind_at, 1 + length))) return std::nullopt;
+  if (unmasked(static_cast<std::uint32_t>(load_number<4, little_endian>(&file[position]))) != crc32c(file.substr(position + kind_at, 1 + length))) return std::nullopt;
   return record{static_cast<kind>(what), file.substr(position + header_bytes, length), position + header_bytes + length};
 }
 
@@ -65,14 +60,14 @@ class batch_counter {
     if (begins_a_batch(next.what)) header_.clear();
     if (header_.size() < batch_header_bytes) header_.append(next.payload.substr(0, batch_header_bytes - header_.size()));
     if ((next.what == kind::full || next.what == kind::last) && header_.size() == batch_header_bytes)
-      next_sequence_ = little_endian(header_, 0, 8) + little_endian(header_, 8, 4);
+      next_sequence_ = load_number<8, little_endian>(&header_[0]) + load_number<4, little_endian>(&header_[8]);
   }
 
   // Whether that may be a batch after the next one, which has so many bytes. Values of clients may hold whole records, of a copy of a journal say; but not
   // with this journal's numbers.
   bool may_be_behind_next(const record& found, std::size_t bytes) const {
     if (!begins_a_batch(found.what) || found.payload.size() < batch_header_bytes) return false;
-    const auto sequence = little_endian(found.payload, 0, 8);
+    const auto sequence = load_number<8, little_endian>(&found.payload[0]);
     if (!next_sequence_) return sequence <= sequence_max;
     return sequence > *next_sequence_ && sequence - *next_sequence_ <= bytes;
   }

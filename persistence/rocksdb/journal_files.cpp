@@ -14,6 +14,7 @@
 
 #include <rocksdb/file_system.h>
 
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 
 namespace kahuna::persistence {
@@ -32,9 +33,6 @@ class journal_file final : public rocksdb::FSWritableFileOwnerWrapper {
   // `descriptor`: of the same file; taken over.
   journal_file(std::unique_ptr<rocksdb::FSWritableFile> file, int descriptor)
       : FSWritableFileOwnerWrapper(std::move(file)), descriptor_(descriptor) {}
-  ~journal_file() override { ::close(descriptor_); }
-  journal_file(const journal_file&) = delete;
-  journal_file& operator=(const journal_file&) = delete;
 
   rocksdb::IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
     return appended(bytes.size(), FSWritableFileOwnerWrapper::Append(bytes, options, debug));
@@ -65,7 +63,7 @@ class journal_file final : public rocksdb::FSWritableFileOwnerWrapper {
     return status;
   }
 
-  int descriptor_;
+  owned_descriptor descriptor_;
   std::uint64_t size_ = 0;
   std::uint64_t zeros_end_ = 0;
   std::uint64_t unsynced_ = 0;

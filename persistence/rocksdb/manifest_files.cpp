@@ -14,6 +14,7 @@
 #include <rocksdb/file_system.h>
 
 #include "core/base/text/units.hpp"
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/record.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 
@@ -38,13 +39,11 @@ std::optional<std::uint64_t> manifest_number(std::string_view name) {
 // Opens the file, changes it and syncs it. Returns errno, which is 0 after success.
 template <class Change>
 int change_durably(const std::filesystem::path& path, int flags, Change change) {
-  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
+  const owned_descriptor descriptor(::open(path.c_str(), flags | O_CLOEXEC, 0644));
   if (descriptor < 0) return errno;
   // A short write sets no errno.
   errno = ENOSPC;
-  const int failure = change(descriptor) && ::fdatasync(descriptor) == 0 ? 0 : errno;
-  ::close(descriptor);
-  return failure;
+  return change(descriptor) && ::fdatasync(descriptor) == 0 ? 0 : errno;
 }
 
 // RocksDB syncs the directory before it appends to a new MANIFEST, so the mark's name is durable by then.

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <memory>
 
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/failed_reads.hpp"
 
 namespace kahuna::persistence {
@@ -34,15 +35,10 @@ class checked_table {
     const auto open_with = [&](int flags) {
       return confirmed([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | flags); });
     };
-    descriptor_ = open_with(O_DIRECT);
-    if (descriptor_ < 0 && errno == EINVAL) descriptor_ = open_with(0);
+    descriptor_.reset(open_with(O_DIRECT));
+    if (descriptor_ < 0 && errno == EINVAL) descriptor_.reset(open_with(0));
     if (descriptor_ < 0) note_errno();
   }
-  ~checked_table() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
-  checked_table(const checked_table&) = delete;
-  checked_table& operator=(const checked_table&) = delete;
 
   // Why the file could not be read, which RocksDB's status may not tell.
   const std::optional<error>& failure() const { return failure_; }
@@ -87,7 +83,7 @@ class checked_table {
 
   const std::string& path_;
   const std::function<bool(std::size_t)>& go_on_;
-  int descriptor_ = -1;
+  owned_descriptor descriptor_;
   std::unique_ptr<aligned_piece> piece_ = std::make_unique<aligned_piece>();
   std::uint64_t piece_at_ = 0;
   std::size_t piece_bytes_ = 0;

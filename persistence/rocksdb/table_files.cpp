@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "messages/os/owned_descriptor.hpp"
 #include "persistence/cold_reads.hpp"
 #include "persistence/failed_reads.hpp"
 
@@ -30,7 +31,6 @@ class table_file final : public rocksdb::FSRandomAccessFile {
  public:
   table_file(std::string name, int file, std::shared_ptr<patient_calls> calls)
       : name_(std::move(name)), file_(file), calls_(std::move(calls)) {}
-  ~table_file() override { ::close(file_); }
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&, rocksdb::Slice* found, char* into,
                          rocksdb::IODebugContext*) const override {
@@ -75,7 +75,7 @@ class table_file final : public rocksdb::FSRandomAccessFile {
 
  private:
   const std::string name_;
-  const int file_;
+  owned_descriptor file_;
   const std::shared_ptr<patient_calls> calls_;
   // The file system lacks the flag, or a read has failed. A page that cannot be read would otherwise be missed for ever.
   mutable std::atomic<bool> must_wait_{false};

@@ -1,9 +1,12 @@
 // The description of the API for tools: /v1/openapi.json.
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <initializer_list>
 #include <string>
 #include <utility>
 
+#include "core/base/text/ascii.hpp"
 #include "ports/api/routes.hpp"
 #include "ports/api/schemas.hpp"
 
@@ -226,12 +229,11 @@ json::value answers_of(const route& of) {
 }
 
 std::string name_of(const route& of) {
-  std::string name;
-  for (const char c : of.method) name += static_cast<char>(c - 'A' + 'a');
+  auto name = to_lower(of.method);
   bool is_first = true;
   for (const char c : of.path.substr(of.path.starts_with("/v1/") ? 3 : 0)) {
     const bool is_letter = c >= 'a' && c <= 'z';
-    if (is_letter) name += is_first ? static_cast<char>(c - 'a' + 'A') : c;
+    if (is_letter) name += is_first ? absl::ascii_toupper(c) : c;
     is_first = !is_letter;
   }
   return name;
@@ -244,8 +246,7 @@ json::value describe_routes() {
   auto all = routes();
   all.insert(all.end(), node_routes().begin(), node_routes().end());
   for (const auto& one : all) {
-    std::string method;
-    for (const char c : one.method) method += static_cast<char>(c - 'A' + 'a');
+    const auto method = to_lower(one.method);
     auto operation = object_with({{"operationId", name_of(one)},
                                   {"summary", one.about},
                                   {"description", "Needs the right: " + std::string(one.right)},

@@ -1,5 +1,7 @@
 #include "ports/common/json_messages.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -114,7 +116,7 @@ bool is_name_of(std::string_view field, std::string_view written) {
   for (std::size_t i = 0; i < field.size(); ++i, ++at) {
     const bool is_upper = field[i] == '_' && i + 1 < field.size();
     if (is_upper) ++i;
-    const auto wanted = is_upper && field[i] >= 'a' && field[i] <= 'z' ? static_cast<char>(field[i] - 'a' + 'A') : field[i];
+    const auto wanted = is_upper ? absl::ascii_toupper(field[i]) : field[i];
     if (at == written.size() || written[at] != wanted) return false;
   }
   return at == written.size();

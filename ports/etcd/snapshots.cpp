@@ -6,6 +6,7 @@
 
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/full_backup.hpp"
+#include "core/base/byte_order.hpp"
 #include "ports/etcd/service_messages.hpp"
 #include "ports/etcd/services.hpp"
 
@@ -23,8 +24,7 @@ std::string padding_for(std::uint64_t bytes) {
   constexpr std::size_t sector_bytes = 512, sum_bytes = 32;
   std::string frame("\x50\x2A\x4D\x18\0\0\0\0", 8);
   const auto fill = (sector_bytes + sum_bytes - (bytes + frame.size()) % sector_bytes) % sector_bytes;
-  frame[4] = static_cast<char>(fill & 0xFF);
-  frame[5] = static_cast<char>(fill >> 8);
+  store_number<4, little_endian>(&frame[4], fill);
   return frame.append(fill, '\0');
 }
 

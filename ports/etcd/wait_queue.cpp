@@ -1,11 +1,11 @@
 #include "ports/etcd/wait_queue.hpp"
 
-#include <charconv>
 #include <chrono>
 #include <memory>
 #include <utility>
 
 #include "client/internal/machine.hpp"
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna::ports::etcd {
 
@@ -17,12 +17,6 @@ namespace messages = kahuna::etcd;
 constexpr std::int64_t own_lease_ttl = 60;  // seconds, as etcd's
 constexpr std::uint32_t wait_ms = 45'000;
 constexpr std::chrono::milliseconds pause{200};
-
-std::string hexadecimal(std::int64_t lease) {
-  char digits[17];
-  const auto end = std::to_chars(digits, digits + sizeof digits, static_cast<std::uint64_t>(lease), 16).ptr;
-  return {digits, end};
-}
 
 messages::range_request first_below(const std::string& prefix) {
   return {.key = prefix,
@@ -62,7 +56,7 @@ void read(const call_pointer& call, const messages::range_request& range, bool i
 
 void enter_with(const call_pointer& call, const std::string& name, std::int64_t lease, const std::string& value,
                 std::function<void(turn)> then) {
-  const auto key = name + '/' + hexadecimal(lease);
+  const auto key = formatted("{}/{:x}", name, static_cast<std::uint64_t>(lease));
   messages::txn_request txn;
   txn.compare.push_back(created_by(key, 0));
   txn.success.emplace_back().request_put = messages::put_request{.key = key, .value = value, .lease = lease};

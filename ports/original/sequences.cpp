@@ -16,6 +16,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/text/ascii.hpp"
 #include "messages/json/bytes.hpp"
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
@@ -82,11 +83,7 @@ std::optional<sequence_state> read_state_from(std::istream& in) {
 }
 
 // As the original does with names and idempotency keys.
-std::string trimmed(const text& name) {
-  constexpr std::string_view space = " \t\r\n";
-  const auto first = name.value.find_first_not_of(space);
-  return first == std::string::npos ? "" : name.value.substr(first, name.value.find_last_not_of(space) + 1 - first);
-}
+std::string trimmed(const text& name) { return std::string(stripped(name.value, " \t\r\n")); }
 
 std::string key_of_sequence(const std::string& name, const std::string& part = "state") {
   return "__sequences/" + name + '/' + part;

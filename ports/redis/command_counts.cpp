@@ -1,5 +1,7 @@
 #include "ports/redis/command_counts.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <array>
 #include <iterator>
@@ -60,8 +62,7 @@ constexpr std::string_view error_codes[] = {"ERR", "EXECABORT", "NOAUTH",   "NOP
 command_id id_of_command(std::string_view name) {
   std::array<char, command_name_bytes_max> bytes{};
   if (name.size() > bytes.size()) return unlisted_command;
-  std::ranges::transform(name, bytes.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
+  std::ranges::transform(name, bytes.begin(), [](char c) { return absl::ascii_tolower(c); });
   const std::string_view lower(bytes.data(), name.size());
   const auto place = place_of_command(lower);
   return place < std::size(command_names) && command_names[place] == lower ? static_cast<command_id>(place) : unlisted_command;

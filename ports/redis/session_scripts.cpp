@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <chrono>
 
+#include "core/base/text/ascii.hpp"
+#include "core/base/text/hex.hpp"
 #include "core/redis/lua_script.hpp"
 #include "ports/redis/session.hpp"
 
@@ -14,14 +15,11 @@ namespace kahuna::ports::redis {
 namespace {
 
 constexpr std::chrono::days script_lifetime{30};
-constexpr std::string_view hex_digits = "0123456789abcdef";
 
 std::string sha1_of(const shared_bytes& text) {
   std::array<unsigned char, SHA_DIGEST_LENGTH> bytes{};
   SHA1(reinterpret_cast<const unsigned char*>(text.view().data()), text.size(), bytes.data());
-  std::string digest;
-  for (const auto byte : bytes) digest += {hex_digits[byte >> 4], hex_digits[byte & 15]};
-  return digest;
+  return to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 // Whether PUBLISH is in the script's text in quotes, or among its arguments. A mistake costs the step one needless key.
@@ -52,9 +50,8 @@ void session::learn_script(const shared_bytes& text, std::function<void(const st
 
 // Answers the command itself if the cluster cannot be asked.
 void session::find_script(const shared_bytes& given, std::function<void(std::optional<shared_bytes>)> then) {
-  auto digest = given.size() == 2 * SHA_DIGEST_LENGTH ? given.str() : "";
-  for (auto& c : digest) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  if (digest.empty() || digest.find_first_not_of(hex_digits) != std::string::npos) return then(std::nullopt);
+  const auto digest = given.size() == 2 * SHA_DIGEST_LENGTH ? to_lower(given.view()) : "";
+  if (digest.empty() || digest.find_first_not_of("0123456789abcdef") != std::string::npos) return then(std::nullopt);
   if (auto text = port_.scripts.find(digest)) return then(std::move(text));
   load_own(by_, {own_key("script:" + digest)}, [this, digest, then = std::move(then)](const result<kv::get_response>& found) {
     if (!found && found.error().code != errc::permission_denied) return fail(found.error());

@@ -38,19 +38,18 @@ void fuzz_import_file(std::string_view input) {
   auto options = import_options_of(static_cast<unsigned char>(input.front()));
   const std::string text(input.substr(1));
   const auto read = cli::formats::read_whole_file(text, "", options);
-  if (const auto* wrong = std::get_if<cli::formats::file_mistake>(&read)) {
-    KAHUNA_CHECK(wrong->line <= text.size() + 1 && wrong->column <= text.size() + 1, wrong->line, wrong->column);
-    return check_import_message(wrong->message);
+  if (!read) {
+    KAHUNA_CHECK(read.error().line <= text.size() + 1 && read.error().column <= text.size() + 1, read.error().line, read.error().column);
+    return check_import_message(read.error().message);
   }
-  const auto& file = std::get<cli::formats::whole_file>(read);
+  const auto& file = read.value();
   for (const auto& remark : file.remarks) check_import_message(remark);
   std::set<std::string> names;
   for (const auto& entry : file.keys) KAHUNA_CHECK(names.insert(entry.key).second, entry.key);
   options.format = file.format;
   const auto again = cli::formats::read_whole_file(text, "", options);
-  const auto* same = std::get_if<cli::formats::whole_file>(&again);
   const auto is_same = [](const cli::key_line& a, const cli::key_line& b) { return a.key == b.key && a.value == b.value; };
-  KAHUNA_CHECK(same != nullptr && std::equal(file.keys.begin(), file.keys.end(), same->keys.begin(), same->keys.end(), is_same),
+  KAHUNA_CHECK(again && std::equal(file.keys.begin(), file.keys.end(), again->keys.begin(), again->keys.end(), is_same),
                text);
 }
 

@@ -56,11 +56,11 @@ void fuzz_json_request(std::string_view input) {
   // vector that grows by doubling.
   constexpr allocation_bound request_bound{64, 4096};
   const auto read = read_within(request_bound, input.size(), [&] { return shell::read_json_request(input); });
-  if (const auto* wrong = std::get_if<shell::malformed_request>(&read)) {
-    KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 256 && is_plain(wrong->message), wrong->message);
+  if (!read) {
+    KAHUNA_CHECK(!read.error().message.empty() && read.error().message.size() < 256 && is_plain(read.error().message), read.error().message);
     return;
   }
-  const auto& request = std::get<shell::json_request>(read);
+  const auto& request = read.value();
   const auto parsed = shell::parse_words(request.words);
   if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 256, wrong->message);
   const auto key = request.words.back();
@@ -129,17 +129,16 @@ void fuzz_json_elements(std::string_view input) {
 void fuzz_key_line(std::string_view input) {
   constexpr allocation_bound key_line_bound{256, 16 * 1024};
   const auto read = read_within(key_line_bound, input.size(), [&] { return cli::read_key_line(input); });
-  if (const auto* wrong = std::get_if<cli::line_mistake>(&read)) {
-    KAHUNA_CHECK(wrong->column <= input.size() + 1, wrong->column);
-    KAHUNA_CHECK(!wrong->message.empty() && wrong->message.size() < 1024 && is_plain(wrong->message), wrong->message);
+  if (!read) {
+    KAHUNA_CHECK(read.error().column <= input.size() + 1, read.error().column);
+    KAHUNA_CHECK(!read.error().message.empty() && read.error().message.size() < 1024 && is_plain(read.error().message), read.error().message);
   }
-  const auto* found = std::get_if<cli::key_line>(&read);
-  if (found == nullptr) return;
+  const auto found = read.value_or(std::nullopt);
+  if (!found) return;
   for (const auto& name : found->unknown) KAHUNA_CHECK(is_plain(cli::unknown_field_remark(name)), name);
   const auto written = cli::write_key_line({.key = found->key, .value = found->value, .revision = 1, .expires_at_ms = found->expires_at_ms});
-  const auto again = cli::read_key_line(written);
-  const auto* same = std::get_if<cli::key_line>(&again);
-  KAHUNA_CHECK(same != nullptr && same->key == found->key && same->value == found->value, written);
+  const auto same = cli::read_key_line(written).value_or(std::nullopt);
+  KAHUNA_CHECK(same && same->key == found->key && same->value == found->value, written);
   KAHUNA_CHECK(same->expires_at_ms == found->expires_at_ms && same->unknown.empty(), written);
 }
 

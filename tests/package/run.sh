@@ -53,7 +53,7 @@ prepare() {
   for package in "$work"/packages/*.deb; do
     mapfile -t -O "${#names[@]}" names < <(dpkg-deb -f "$package" Depends | tr ',' '\n' | sed 's/^ *//; s/[ |(:].*//' | grep -v '^$')
   done
-  names+=(libc6-dev binutils ninja-build git ca-certificates pkg-config libxxhash-dev systemd systemd-sysv dbus prometheus)
+  names+=(libc6-dev binutils ninja-build git ca-certificates pkg-config libutfcpp-dev libxxhash-dev systemd systemd-sysv dbus prometheus)
   local wanted
   mapfile -t names < <(printf '%s\n' "${names[@]}" | sort -u)
   wanted=$(IFS=,; echo "${names[*]}")

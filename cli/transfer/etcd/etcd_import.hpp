@@ -3,8 +3,8 @@
 //   "etcd" "import" "from" url { "cacert" file | "cert" file | "key" file | "user" name | "anyway" }
 #pragma once
 
+#include <expected>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "cli/transfer/remote/server_address.hpp"
@@ -20,7 +20,7 @@ struct etcd_import_command {
 // Whether the words begin with this command. `from` is followed by a number in the import of a file.
 bool is_etcd_import(const std::vector<std::string>& words);
 // Returns the order, or an error message. Requires is_etcd_import(). Pure.
-std::variant<etcd_import_command, std::string> read_etcd_import(const std::vector<std::string>& words);
+std::expected<etcd_import_command, std::string> read_etcd_import(const std::vector<std::string>& words);
 
 transfer_report import_etcd(client::client& connection, const etcd_import_command& order);
 

@@ -30,19 +30,19 @@ bool is_etcd_import(const std::vector<std::string>& words) {
          words[url_word].find_first_not_of("0123456789") != std::string::npos;
 }
 
-std::variant<etcd_import_command, std::string> read_etcd_import(const std::vector<std::string>& words) {
+std::expected<etcd_import_command, std::string> read_etcd_import(const std::vector<std::string>& words) {
   const auto address = address_in(words[url_word]);
   if (!address)
-    return "expected the URL of one etcd server after from, such as https://10.0.0.1:2379, found " +
-           escape_text(words[url_word]);
+    return std::unexpected("expected the URL of one etcd server after from, such as https://10.0.0.1:2379, found " +
+           escape_text(words[url_word]));
   etcd_import_command order{*address};
   for (auto at = url_word + 1; at < words.size(); ++at) {
     if (words[at] == "anyway")
       order.accepts_changes = true;
     else if (auto wrong = read_server_option(words, at, order.server, " or anyway"))
-      return std::move(*wrong);
+      return std::unexpected(std::move(*wrong));
   }
-  if (auto wrong = why_unusable(order.server)) return std::move(*wrong);
+  if (auto wrong = why_unusable(order.server)) return std::unexpected(std::move(*wrong));
   return order;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/transfer/remote/server_link.hpp"
+#include "core/base/byte_order.hpp"
 #include "core/base/check.hpp"
 #include "persistence/backup/backup_file.hpp"
 
@@ -26,8 +27,7 @@ nghttp2_nv header_field(std::string_view name, std::string_view value) {
 // Removes the first message from the bytes; nullopt: it is incomplete or compressed.
 std::optional<std::string> take_grpc_message(std::string& bytes) {
   if (bytes.size() < grpc_prefix_bytes || bytes.front() != '\0') return std::nullopt;
-  std::size_t size = 0;
-  for (std::size_t i = 1; i < grpc_prefix_bytes; ++i) size = size << 8 | static_cast<unsigned char>(bytes[i]);
+  const auto size = load_number<4>(&bytes[1]);
   if (bytes.size() < grpc_prefix_bytes + size) return std::nullopt;
   auto message = std::exchange(bytes, bytes.substr(grpc_prefix_bytes + size));
   message.erase(0, grpc_prefix_bytes).resize(size);
@@ -141,9 +141,8 @@ std::string grpc_channel::peek_at_page(const server_address& to, std::string_vie
 result<std::string> grpc_channel::call(std::string_view path, std::string_view message, std::string_view token,
                                        const stream_reader& wants_more) {
   auto& call = state_->call = {};
-  call.request.assign(grpc_prefix_bytes, '\0');
-  for (std::size_t i = 1; i < grpc_prefix_bytes; ++i)
-    call.request[i] = static_cast<char>(message.size() >> (8 * (grpc_prefix_bytes - 1 - i)));
+  call.request.assign(1, '\0');  // not compressed
+  append_number<4>(call.request, message.size());
   call.request += message;
   std::vector head{header_field(":method", "POST"),
                    header_field(":scheme", state_->link.address().has_tls ? "https" : "http"),

@@ -7,6 +7,7 @@
 #include "cli/shell_names.hpp"
 #include "cli/transfer/formats/json_keys.hpp"
 #include "client/shell/language/command_lexer.hpp"
+#include "core/base/text/ascii.hpp"
 #include "messages/json/bytes.hpp"
 
 namespace kahuna::cli::formats {

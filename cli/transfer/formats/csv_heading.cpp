@@ -7,6 +7,7 @@
 #include "cli/shell_names.hpp"
 #include "cli/transfer/formats/found_keys.hpp"
 #include "client/shell/language/command_lexer.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::cli::formats {
 

@@ -8,6 +8,7 @@
 
 #include "cli/transfer/formats/csv_heading.hpp"
 #include "cli/transfer/formats/csv_rows.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::cli::formats {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/transfer/formats/found_keys.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::cli::formats {
 

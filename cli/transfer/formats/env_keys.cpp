@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "core/base/text/ascii.hpp"
+
 namespace kahuna::cli::formats {
 
 namespace {

@@ -57,11 +57,6 @@ std::string cited(std::string_view text) {
 
 std::string as_argument(std::string_view name) { return shell_quoted(escape_text(name.substr(0, cited_bytes_max))); }
 
-std::string_view stripped(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t\r"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t\r") + 1);
-}
-
 file_mistake mistake_at(std::string_view text, std::size_t at, std::string message) {
   const auto before = text.substr(0, at);
   const auto line = before.substr(before.rfind('\n') + 1);

@@ -64,9 +64,6 @@ std::string cited(std::string_view text);
 // Returns a name from the file as one word for the system's shell.
 std::string as_argument(std::string_view name);
 
-// Removes spaces, tabs and carriage returns at both ends.
-std::string_view stripped(std::string_view text);
-
 // Returns a mistake at a byte of the text.
 file_mistake mistake_at(std::string_view text, std::size_t at, std::string message);
 

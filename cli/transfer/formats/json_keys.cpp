@@ -41,8 +41,8 @@ class json_reader {
                                 as_argument(record.items.empty() ? "id" : record.items.front().name)};
     if (!record.has("value") && !record.has("value_base64")) throw why_no_value(place);
     auto read = read_key_line(compact_json(record), options_.left_out);
-    if (const auto* wrong = std::get_if<line_mistake>(&read)) throw file_mistake{0, place + ": " + wrong->message};
-    found_.add(std::get<key_line>(std::move(read)));
+    if (!read) throw file_mistake{0, place + ": " + read.error().message};
+    found_.add(std::move(*read).value());
   }
 
  private:

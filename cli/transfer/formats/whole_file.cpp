@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/text_input.hpp"
 #include "cli/transfer/formats/consul_keys.hpp"
 #include "cli/transfer/formats/csv_keys.hpp"
 #include "cli/transfer/formats/env_keys.hpp"
 #include "cli/transfer/formats/etcd_keys.hpp"
 #include "cli/transfer/formats/format_guess.hpp"
 #include "cli/transfer/formats/json_keys.hpp"
+#include "core/base/text/utf8.hpp"
 
 namespace kahuna::cli::formats {
 
@@ -19,7 +21,7 @@ void require_text(std::string_view text) {
     const auto line = text.substr(0, text.find('\n'));
     if (auto wrong = why_no_text(line, number == 1); !wrong.message.empty())
       throw file_mistake{number, std::move(wrong.message), wrong.column};
-    if (line.starts_with("\xef\xbb\xbf"))
+    if (line.starts_with(utf8_mark))
       throw file_mistake{
           number, "a byte-order mark stands within the text, as if files were joined; remove it, or import each file alone"};
     text.remove_prefix(std::min(line.size() + 1, text.size()));
@@ -77,12 +79,11 @@ file_format read_any_json(std::string_view text, const reading_options& options,
 
 }  // namespace
 
-std::variant<whole_file, file_mistake> read_whole_file(std::string text, std::string_view path,
+std::expected<whole_file, file_mistake> read_whole_file(std::string text, std::string_view path,
                                                        const reading_options& options) {
   try {
-    // Old Macs, and some spreadsheets on new ones, end lines with CR alone.
-    if (!text.contains('\n')) std::replace(text.begin(), text.end(), '\r', '\n');
     require_text(text);
+    if (has_cr_line_ends(text) || (text.ends_with('\r') && !text.contains('\n'))) throw file_mistake{0, std::string("the file") + ends_lines_with_cr};
     auto format = options.format ? *options.format : guess_format(text, path, options);
     found_keys found;
     if (format == file_format::env) {
@@ -97,7 +98,7 @@ std::variant<whole_file, file_mistake> read_whole_file(std::string text, std::st
     }
     return whole_file{format, std::move(found.keys), std::move(found.remarks)};
   } catch (const file_mistake& wrong) {
-    return wrong;
+    return std::unexpected(wrong);
   }
 }
 

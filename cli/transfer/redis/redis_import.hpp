@@ -5,9 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "cli/transfer/remote/server_address.hpp"
@@ -28,7 +28,7 @@ struct redis_import_command {
 // Whether the words begin with this command. `from` is followed by a number in the import of a file.
 bool is_redis_import(const std::vector<std::string>& words);
 // Returns the order, or an error message. Requires is_redis_import(). Pure.
-std::variant<redis_import_command, std::string> read_redis_import(const std::vector<std::string>& words);
+std::expected<redis_import_command, std::string> read_redis_import(const std::vector<std::string>& words);
 
 transfer_report import_redis(client::client& connection, const redis_import_command& order);
 

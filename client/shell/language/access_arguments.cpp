@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
 

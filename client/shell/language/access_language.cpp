@@ -5,6 +5,7 @@
 
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/shell_language.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/routing/internal_keys.hpp"
 
 namespace kahuna::shell {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/shell/output/output.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 

@@ -5,6 +5,7 @@
 #include "client/shell/language/access_arguments.hpp"
 #include "client/shell/language/command_help.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
 #include "core/routing/history_rules.hpp"

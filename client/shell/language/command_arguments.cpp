@@ -6,6 +6,7 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::shell {
 

@@ -8,6 +8,7 @@
 #include "client/shell/language/help_topics.hpp"
 #include "client/shell/language/program_commands.hpp"
 #include "client/shell/output/cluster_report.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::shell {
 
@@ -86,11 +87,11 @@ std::string overview_of(const command_row& row) {
 
 std::string normalized(std::string_view topic) {
   std::string words;
-  for (const char c : topic) {
+  for (const char c : to_lower(topic)) {
     if (c == ' ' || c == '\t') {
       if (!words.empty() && words.back() != ' ') words += ' ';
     } else {
-      words += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+      words += c;
     }
   }
   if (words.ends_with(' ')) words.pop_back();

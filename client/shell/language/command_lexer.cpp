@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <optional>
 #include <utility>
 
-#include "core/base/text/utf16.hpp"
+#include "core/base/text/hex.hpp"
 #include "core/base/text/utf8.hpp"
 
 namespace kahuna::shell {
@@ -35,19 +36,12 @@ constexpr char32_t symbols_from = 0x1f000;  // pictograms, and unassigned code p
 constexpr char32_t symbols_to = 0x1ffff;
 constexpr char32_t letters_to = 0x3ffff;
 
-char32_t code_point_of(std::string_view letter) {
-  const auto first = static_cast<unsigned char>(letter.front());
-  char32_t code = letter.size() == 2 ? first & 0x1f : letter.size() == 3 ? first & 0x0f : first & 0x07;
-  for (const char c : letter.substr(1)) code = code << 6 | (static_cast<unsigned char>(c) & 0x3f);
-  return code;
-}
-
 // The length of the non-ASCII letter at the start, or 0.
 std::size_t letter_bytes(std::string_view rest) {
   if (rest.empty() || static_cast<unsigned char>(rest.front()) < 0x80) return 0;
   const auto length = utf8_sequence_bytes(rest);
   if (length < 2) return 0;
-  const auto code = code_point_of(rest.substr(0, length));
+  const auto code = first_code_point(rest.substr(0, length));
   if (code > letters_to || (code >= symbols_from && code <= symbols_to)) return 0;
   const bool is_none = std::any_of(no_letters.begin(), no_letters.end(),
                                    [code](const code_range& range) { return code >= range.first && code <= range.last; });
@@ -60,16 +54,16 @@ std::size_t bare_bytes(std::string_view rest) {
   return is_bare(rest.front()) ? 1 : letter_bytes(rest);
 }
 
-constexpr int hex_digit(char c) {
-  if (is_digit(c)) return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+// Reads the digits of an escape such as \xHH, which follow its letter.
+std::optional<char16_t> hex_after_letter(std::string_view rest, std::size_t digits) {
+  if (rest.size() <= digits) return std::nullopt;
+  std::uint16_t number = 0;
+  const auto* end = rest.data() + 1 + digits;
+  return std::from_chars(rest.data() + 1, end, number, 16).ptr == end ? std::optional<char16_t>(number) : std::nullopt;
 }
 
 constexpr std::string_view no_end_of_quote = "the quote ";
 constexpr std::string_view no_quote_end = " is not closed; add the closing quote, and write a line break in the text as \\n";
-
-constexpr std::string_view hex_digits = "0123456789abcdef";
 
 token bad(std::size_t at, std::string message) { return {token_kind::bad, std::move(message), at + 1}; }
 
@@ -102,28 +96,21 @@ std::string_view letter_at(std::string_view bytes) {
 // invalid.
 std::optional<std::pair<std::string, std::size_t>> read_unicode_escape(std::string_view rest) {
   constexpr std::size_t escape_bytes = 6;  // \uHHHH
-  utf16_decoder decoder(byte_order::big);
-  std::string text;
-  std::size_t length = 0;
-  for (; text.empty(); length += escape_bytes) {
-    const auto escape = rest.substr(std::min(length, rest.size()), escape_bytes);
-    if (escape.size() < escape_bytes || !escape.starts_with("\\u")) return std::nullopt;
-    const auto digits = escape.substr(2);
-    if (std::any_of(digits.begin(), digits.end(), [](char c) { return hex_digit(c) < 0; })) return std::nullopt;
-    const auto byte_at = [&](std::size_t i) { return static_cast<char>(hex_digit(digits[i]) * 16 + hex_digit(digits[i + 1])); };
-    const std::array<char, 2> unit{byte_at(0), byte_at(2)};
-    decoder.take({unit.data(), unit.size()}, text);
+  std::u16string units;
+  for (; units.size() < 2 && rest.starts_with("\\u"); rest.remove_prefix(escape_bytes)) {
+    const auto unit = hex_after_letter(rest.substr(1), 4);
+    if (!unit) break;
+    units += *unit;
+    if (auto text = utf16_to_utf8(units)) return std::pair(std::move(*text), units.size() * escape_bytes);
   }
-  if (!is_utf8(text)) return std::nullopt;
-  return std::pair(std::move(text), length);
+  return std::nullopt;
 }
 
 }  // namespace
 
 std::string shown(char c) {
   if (c > ' ' && c <= '~') return {c};
-  const auto byte = static_cast<unsigned char>(c);
-  return {'\\', 'x', hex_digits[byte >> 4], hex_digits[byte & 15]};
+  return "\\x" + to_hex({&c, 1});
 }
 
 std::string shown(std::string_view word) {
@@ -144,7 +131,7 @@ std::string quote(std::string_view text) {
     if (c == '"' || c == '\\') written += '\\';
     const auto byte = static_cast<unsigned char>(c);
     if (byte < ' ' || byte == 0x7f)
-      written += {'\\', 'x', hex_digits[byte >> 4], hex_digits[byte & 15]};
+      append_hex_escape(written, c);
     else
       written += c;
   }
@@ -156,13 +143,6 @@ bool has_open_quote(std::string_view line) {
   auto last = tokens.next();
   while (last.kind != token_kind::end && last.kind != token_kind::bad) last = tokens.next();
   return last.kind == token_kind::bad && last.text.starts_with(no_end_of_quote);
-}
-
-std::string to_lower(std::string_view text) {
-  std::string lowered(text);
-  for (char& c : lowered)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lowered;
 }
 
 lexer::lexer(std::string_view line) : line_(line) {
@@ -275,9 +255,9 @@ token lexer::quoted() {
       found.text += read->first;
       length = read->second;
     } else if (c == 'x') {
-      if (rest.size() < 3 || hex_digit(rest[1]) < 0 || hex_digit(rest[2]) < 0)
-        return bad(at_, "expected two hexadecimal digits after \\x");
-      found.text += static_cast<char>(hex_digit(rest[1]) * 16 + hex_digit(rest[2]));
+      const auto byte = hex_after_letter(rest, 2);
+      if (!byte) return bad(at_, "expected two hexadecimal digits after \\x");
+      found.text += static_cast<char>(*byte);
       length = 4;
     } else {
       return bad(at_, "unknown escape \\" + shown(c) + "; there are \\n, \\t, \\r, \\\\, \\xHH, \\uHHHH and \\" + quote);

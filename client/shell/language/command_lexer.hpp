@@ -42,9 +42,6 @@ class lexer {
 constexpr bool is_blank(char c) { return c == ' ' || c == '\t'; }
 constexpr bool is_quote(char c) { return c == '"' || c == '\'' || c == '`'; }
 
-// Converts only ASCII letters: keywords may be written in any case.
-std::string to_lower(std::string_view text);
-
 // Whether the line ends inside quotes, which the next line may continue.
 bool has_open_quote(std::string_view line);
 

@@ -6,6 +6,7 @@
 
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_table.hpp"
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/nearest_word.hpp"
 
 namespace kahuna::shell {

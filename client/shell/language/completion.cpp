@@ -7,6 +7,7 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/language/help_topics.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::shell {
 

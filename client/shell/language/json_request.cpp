@@ -58,9 +58,9 @@ class request_reader final : public json::consumer {
     return false;
   }
 
-  std::variant<json_request, malformed_request> take() {
+  std::expected<json_request, malformed_request> take() {
     if (wrong_.empty() && read_.words.empty()) fail(has_command_ ? "the list of words is empty; name a command" : request_form);
-    if (!wrong_.empty()) return malformed_request{std::move(read_.id), std::move(wrong_)};
+    if (!wrong_.empty()) return std::unexpected(malformed_request{std::move(read_.id), std::move(wrong_)});
     return std::move(read_);
   }
 
@@ -108,7 +108,7 @@ bool is_json_request(std::string_view line) {
   return first != std::string_view::npos && line[first] == '{';
 }
 
-std::variant<json_request, malformed_request> read_json_request(std::string_view line) {
+std::expected<json_request, malformed_request> read_json_request(std::string_view line) {
   request_reader reader;
   const auto outcome = json::read(line, reader);
   if (const auto* wrong = std::get_if<json::flaw>(&outcome))

@@ -13,10 +13,10 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "messages/json/bytes.hpp"
@@ -37,6 +37,6 @@ struct malformed_request {
 // Whether the line is a JSON request: it begins with a brace, unlike commands.
 bool is_json_request(std::string_view line);
 
-std::variant<json_request, malformed_request> read_json_request(std::string_view line);
+std::expected<json_request, malformed_request> read_json_request(std::string_view line);
 
 }  // namespace kahuna::shell

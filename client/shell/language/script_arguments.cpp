@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "client/shell/language/argument_setters.hpp"
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna::shell {
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/nearest_word.hpp"
 #include "client/shell/language/access_arguments.hpp"
 #include "client/shell/language/argument_reader.hpp"

@@ -6,6 +6,7 @@
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/json/access.hpp"
 

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/history_pressure.hpp"
 #include "core/routing/history_rules.hpp"

@@ -1,11 +1,11 @@
 // Makes arbitrary bytes safe to show on a terminal.
 #include "client/shell/output/output.hpp"
+#include "core/base/text/hex.hpp"
 #include "core/base/text/utf8.hpp"
 
 namespace kahuna::shell {
 
 std::string escape_text(std::string_view bytes, backslash treatment) {
-  static constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   text.reserve(bytes.size());
   while (!bytes.empty()) {
@@ -22,10 +22,7 @@ std::string escape_text(std::string_view bytes, backslash treatment) {
     } else if (bytes[0] == '\r') {
       text += "\\r";
     } else if (length == 0 || is_c1 || first < 0x20 || first == 0x7f) {
-      for (const char c : bytes.substr(0, is_c1 ? 2 : 1)) {
-        const auto byte = static_cast<unsigned char>(c);
-        text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
-      }
+      for (const char c : bytes.substr(0, is_c1 ? 2 : 1)) append_hex_escape(text, c);
     } else {
       text.append(bytes.substr(0, length));
     }

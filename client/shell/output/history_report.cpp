@@ -8,6 +8,7 @@
 
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/history_pressure.hpp"
 #include "core/routing/history_rules.hpp"

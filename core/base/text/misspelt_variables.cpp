@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text/ascii.hpp"
 #include "core/base/text/nearest_word.hpp"
 
 namespace kahuna {
@@ -11,8 +12,8 @@ namespace {
 constexpr std::string_view variable_prefix = "KAHUNA_";
 
 std::string variable_of(std::string_view setting) {
-  std::string name(variable_prefix);
-  for (const char c : setting) name += c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c);
+  auto name = std::string(variable_prefix) + to_upper(setting);
+  std::ranges::replace(name, '-', '_');
   return name;
 }
 
@@ -30,8 +31,8 @@ bool is_in(const char* const* environment, std::string_view variable) {
 }  // namespace
 
 std::string setting_of(std::string_view name) {
-  std::string setting(name);
-  for (char& c : setting) c = c == '_' ? '-' : static_cast<char>(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+  auto setting = to_lower(name);
+  std::ranges::replace(setting, '_', '-');
   return setting;
 }
 

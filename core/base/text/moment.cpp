@@ -1,55 +1,40 @@
 #include "core/base/text/moment.hpp"
 
-#include <algorithm>
-#include <array>
-#include <ctime>
-#include <string>
+#include <chrono>
+#include <spanstream>
 
-#include "core/base/text/units.hpp"
+#include "core/base/text/formatted.hpp"
 
 namespace kahuna {
 
-namespace {
-
-// Removes the fraction from the text.
-std::uint64_t take_fraction_ms(std::string& text) {
-  const auto point = text.find('.');
-  if (point == std::string::npos) return 0;
-  const auto end = std::min(text.find_first_not_of("0123456789", point + 1), text.size());
-  auto digits = text.substr(point + 1, end - point - 1);
-  // A point without digits is left in the text, which is then invalid.
-  if (digits.empty()) return 0;
-  digits.resize(3, '0');
-  text.erase(point, end - point);
-  return static_cast<std::uint64_t>(std::stoi(digits));
-}
-
-}  // namespace
-
-std::optional<std::uint64_t> parse_date_ms(std::string_view written) {
-  constexpr std::size_t bytes_max = 40;
-  static constexpr std::array<const char*, 4> forms{"%Y-%m-%dT%H:%M:%S%z", "%Y-%m-%dT%H:%M%z", "%Y-%m-%d %H:%M:%S%z",
-                                                    "%Y-%m-%d %H:%M:%S UTC"};
-  if (written.size() > bytes_max) return std::nullopt;
-  std::string text(written);
-  const auto fraction_ms = take_fraction_ms(text);
-  for (const auto* form : forms) {
-    std::tm parts{};
-    const char* end = ::strptime(text.c_str(), form, &parts);
-    if (end != text.c_str() + text.size()) continue;
-    const auto day = parts.tm_mday;
-    const auto zone_seconds = parts.tm_gmtoff;
-    const auto seconds = ::timegm(&parts) - zone_seconds;
-    // February 31 would become a day in March.
-    if (parts.tm_mday != day || seconds < 0) return std::nullopt;
-    return static_cast<std::uint64_t>(seconds) * 1000 + fraction_ms;
+std::optional<std::uint64_t> parse_date_ms(std::string_view text) {
+  using namespace std::chrono;
+  const auto day_end = text.find_first_of("T ");
+  if (day_end == std::string_view::npos) return std::nullopt;
+  const auto is_read = [](std::string_view part, const char* form, auto&... into) {
+    std::ispanstream in(part);
+    in.imbue(std::locale::classic());
+    return in >> parse(form, into...) && in.peek() == std::char_traits<char>::eof();
+  };
+  // The day is read by itself, because a time_point in nanoseconds ends with the year 2262.
+  sys_days day;
+  if (!is_read(text.substr(0, day_end), "%F", day)) return std::nullopt;
+  // A blank in a form matches any number of blanks, also none.
+  for (const auto* form : {"%T Z", "%T UTC", "%T %z", "%T %Ez", "%R Z", "%R UTC", "%R %z", "%R %Ez"}) {
+    nanoseconds time{};
+    minutes zone{};
+    if (!is_read(text.substr(day_end + 1), form, time, zone)) continue;
+    const auto unix_ms = (day + floor<milliseconds>(time) - zone).time_since_epoch().count();
+    return unix_ms >= 0 ? std::optional<std::uint64_t>(unix_ms) : std::nullopt;
   }
   return std::nullopt;
 }
 
-std::string write_date(std::uint64_t unix_ms) {
-  const auto digits = std::to_string(1000 + unix_ms % 1000);
-  return format_utc(unix_ms, "%Y-%m-%dT%H:%M:%S.") + digits.substr(1) + "Z";
+std::string format_utc(std::uint64_t unix_ms, std::string_view form) {
+  const std::chrono::sys_seconds time{std::chrono::seconds(unix_ms / 1000)};
+  return vformatted(formatted("{{:{}}}", form), std::make_format_args(time));
 }
+
+std::string write_date(std::uint64_t unix_ms) { return formatted("{}.{:03}Z", format_utc(unix_ms, "%FT%T"), unix_ms % 1000); }
 
 }  // namespace kahuna

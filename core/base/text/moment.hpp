@@ -13,6 +13,9 @@ namespace kahuna {
 // not a date, or without a zone.
 std::optional<std::uint64_t> parse_date_ms(std::string_view text);
 
+// Formats the whole seconds of a Unix time in UTC. `form` is one of std::chrono, such as "%F %T", and begins with %.
+std::string format_utc(std::uint64_t unix_ms, std::string_view form);
+
 // "2026-12-22T02:43:00.250Z", which parse_date_ms() reads back.
 std::string write_date(std::uint64_t unix_ms);
 

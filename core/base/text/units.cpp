@@ -2,23 +2,17 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 #include <limits>
 #include <string>
 #include <utility>
+
+#include "core/base/text/ascii.hpp"
 
 namespace kahuna {
 
 namespace {
 
 constexpr std::string_view digits = "0123456789";
-
-std::string to_lower(std::string_view text) {
-  std::string lowered(text);
-  for (char& c : lowered)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lowered;
-}
 
 constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
@@ -159,14 +153,6 @@ std::string format_bytes(std::uint64_t bytes) {
   const auto whole = bytes >> (10 * unit);
   const auto tenth = unit == 0 ? 0 : (bytes >> (10 * (unit - 1))) % 1024 * 10 / 1024;
   return std::to_string(whole) + (unit != 0 && whole < 10 ? "." + std::to_string(tenth) : "") + std::string(byte_units[unit]);
-}
-
-std::string format_utc(std::uint64_t unix_ms, const char* form) {
-  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
-  std::tm parts{};
-  std::array<char, 40> text{};
-  if (::gmtime_r(&seconds, &parts) == nullptr) return {};
-  return {text.data(), std::strftime(text.data(), text.size(), form, &parts)};
 }
 
 }  // namespace kahuna

@@ -40,7 +40,4 @@ std::string format_exact_bytes(std::uint64_t bytes);
 // "512B", "1.5KiB", "23MiB": rounded for people.
 std::string format_bytes(std::uint64_t bytes);
 
-// Formats a Unix time in UTC, in a form of strftime() without names. Empty if the text would be longer than 39 bytes.
-std::string format_utc(std::uint64_t unix_ms, const char* form);
-
 }  // namespace kahuna

@@ -1,6 +1,6 @@
 #include "core/replica/logs/joint_entry.hpp"
 
-#include "core/base/big_endian.hpp"
+#include "core/base/byte_order.hpp"
 #include "core/replica/logs/epoch.hpp"
 
 namespace kahuna::replica {
@@ -20,9 +20,9 @@ constexpr std::size_t header_bytes = 4 + 8 + 4;
 
 void append_part(std::string& entry, const entry_part& part) {
   if (entry.empty()) entry.push_back(joint_tag);
-  append_number(entry, part.partition.value, 4);
-  append_number(entry, part.index.value, 8);
-  append_number(entry, part.payload.size(), 4);
+  append_number<4>(entry, part.partition.value);
+  append_number<8>(entry, part.index.value);
+  append_number<4>(entry, part.payload.size());
   entry.append(part.payload);
 }
 
@@ -33,9 +33,9 @@ result<std::vector<entry_part>> parts_of(std::string_view payload) {
   payload.remove_prefix(1);
   while (!payload.empty()) {
     if (payload.size() < header_bytes) return error{errc::data_corrupted, "an entry of several partitions ends too early"};
-    const partition_id partition{static_cast<std::uint32_t>(take_number(payload, 4))};
-    const log_index index{take_number(payload, 8)};
-    const auto size = take_number(payload, 4);
+    const partition_id partition{static_cast<std::uint32_t>(take_number<4>(payload))};
+    const log_index index{take_number<8>(payload)};
+    const auto size = take_number<4>(payload);
     if (size > payload.size()) return error{errc::data_corrupted, "a part of an entry is longer than the entry"};
     parts.push_back({partition, index, payload.substr(0, size)});
     payload.remove_prefix(size);
@@ -52,14 +52,14 @@ std::string leave_payload(const raft::configuration& members, bool has_ephemeral
 std::string join_payload(partition_id host) {
   if (host == shared_log) return leave_payload();
   std::string payload(1, join_tag);
-  append_number(payload, host.value, 4);
+  append_number<4>(payload, host.value);
   return payload;
 }
 
 partition_id host_of_leave(std::string_view payload) {
   if (payload.size() != 5 || payload.front() != join_tag) return shared_log;
   payload.remove_prefix(1);
-  return partition_id{static_cast<std::uint32_t>(take_number(payload, 4))};
+  return partition_id{static_cast<std::uint32_t>(take_number<4>(payload))};
 }
 
 bool is_leave(std::string_view payload) {

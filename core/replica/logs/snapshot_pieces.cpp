@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/base/big_endian.hpp"
+#include "core/base/byte_order.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 
 namespace kahuna::replica {
@@ -20,9 +20,9 @@ bool is_of_guest(std::string_view piece) { return piece.starts_with(guest_tag); 
 std::optional<guest_piece> guest_piece_of(std::string_view piece) {
   if (piece.size() < guest_header_bytes || !is_of_guest(piece)) return std::nullopt;
   piece.remove_prefix(1);
-  const partition_id partition{static_cast<std::uint32_t>(take_number(piece, 4))};
-  const log_index index{take_number(piece, 8)};
-  const auto place = take_number(piece, 1);
+  const partition_id partition{static_cast<std::uint32_t>(take_number<4>(piece))};
+  const log_index index{take_number<8>(piece)};
+  const auto place = take_number<1>(piece);
   return guest_piece{partition, index, (place & first_piece) != 0, (place & last_piece) != 0, piece};
 }
 
@@ -39,9 +39,9 @@ struct outgoing_snapshots::reader {
     if (!last) return;
     if (&from != &parts.back()) {
       std::string header(1, guest_tag);
-      append_number(header, from.partition.value, 4);
-      append_number(header, from.index.value, 8);
-      append_number(header, (is_first_of_part ? first_piece : 0) | (last->is_last ? last_piece : 0), 1);
+      append_number<4>(header, from.partition.value);
+      append_number<8>(header, from.index.value);
+      append_number<1>(header, (is_first_of_part ? first_piece : 0) | (last->is_last ? last_piece : 0));
       last->bytes = std::move(header += last->bytes);
     }
     is_first_of_part = last->is_last;

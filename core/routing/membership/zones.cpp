@@ -2,14 +2,13 @@
 
 #include <algorithm>
 
+#include "core/base/text/ascii.hpp"
+
 namespace kahuna::routing {
 
 namespace {
 
-bool is_same_zone(const std::string& a, const std::string& b) {
-  const auto lowered = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
-  return std::ranges::equal(a, b, {}, lowered, lowered);
-}
+bool is_same_zone(const std::string& a, const std::string& b) { return to_lower(a) == to_lower(b); }
 
 std::string stored_zone(const partition_map& map, node_id self) {
   const auto* own = find_member(map, self);

@@ -304,7 +304,7 @@ CAF_TEST(data of other programs is imported and mistakes are named with their li
   for (const auto& [line, cause] :
        {std::pair("{\"key\":\"Z\xfcrich\",\"value\":\"1\"}"s, "line 1, column 10: the text is not in UTF-8"s),
         {"// a remark\n{\"key\":\"w\",\"value\":1}\n", "line 1, column 1: the file does not begin with a JSON object"},
-        {"{\"key\":\"w\",\"value\":NaN}\n", "line 1, column 20: NaN is no JSON"},
+        {"{\"key\":\"w\",\"value\":NaN}\n", "line 1, column 20: invalid literal"},
         {"{\"key\":\"w\",\"value\":" + std::string(90'000, '[') + std::string(90'000, ']') + "}",
          "line 1, column 1019: more than 1000 lists"}})
     CAF_CHECK_EQUAL(cli({"import"}, line).error.substr(12, cause.size()), cause);

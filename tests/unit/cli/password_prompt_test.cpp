@@ -67,14 +67,15 @@ CAF_TEST(a password file is preferred to both) {
   CAF_CHECK_EQUAL(text_of(new_password("ann", from)), "from the file");
   // As saved by editors.
   using namespace std::string_literals;
-  for (const auto& saved : {"\xef\xbb\xbf"
-                            "caf\xc3\xa9\r\nmore"s,
-                            "\xff\xfe"
-                            "c\0a\0f\0\xe9\0\r\0\n\0"s,
-                            "\xfe\xff\0c\0a\0f\0\xe9"s}) {
+  std::ofstream(name, std::ios::binary) << "\ufeffcaf\u00e9\r\nmore";
+  CAF_CHECK_EQUAL(text_of(new_password("ann", from)), "caf\xc3\xa9");
+  for (const auto& saved : {"\xff\xfex\0y\0\r\0\n\0"s, "\xfe\xff\0x\0y"s, "x\0y\0"s, "caf\xe9"s}) {
     std::ofstream(name, std::ios::binary) << saved;
-    CAF_CHECK_EQUAL(text_of(new_password("ann", from)), "caf\xc3\xa9");
+    CAF_CHECK_EQUAL(text_of(new_password("ann", from)),
+                    "error: the file of KAHUNA_NEW_PASSWORD_FILE, "s + name + ", is not text in UTF-8; save it as UTF-8");
   }
+  std::ofstream(name) << "correct horse\rmore\r";
+  CAF_CHECK(text_of(new_password("ann", from)).contains("has a carriage return (CR) as a line end"));
   std::ofstream(name) << std::string(password_bytes_max, 'x') << "\r\n";
   CAF_CHECK_EQUAL(text_of(new_password("ann", from)).size(), password_bytes_max);
   std::ofstream(name) << std::string(password_bytes_max + 1, 'x');

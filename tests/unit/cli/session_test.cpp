@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "caf/test/unit_test.hpp"
+#include "cli/script_file.hpp"
 #include "client/shell/command_runner.hpp"
 #include "client/shell/key_changes.hpp"
 
@@ -446,8 +447,44 @@ CAF_TEST(files are read as people save them) {
   std::istringstream unmarked("g\0e\0t\0 \0a\0\n\0g\0"s);
   s.run_lines(unmarked);
   CAF_CHECK_EQUAL(error_output.str(),
-                  "error: invalid_argument: the commands are in UTF-16 without a byte-order mark, and none was run; save them as UTF-8\n");
+                  "error: invalid_argument: nothing was run from line 1 on: the input has NUL bytes, so it is not text in UTF-8; "
+                  "save it as UTF-8, or as UTF-16 with a byte-order mark\n");
   CAF_CHECK(s.has_failed());
+}
+
+CAF_TEST(commands with only carriage returns between them are refused) {
+  for (const auto* text : {"get a\rget b\r", "# note\rget a", "eval RETURN 1 # one\rget a\r"}) {
+    error_output.str("");
+    auto s = make();
+    std::istringstream input(text);
+    s.run_lines(input);
+    CAF_CHECK(error_output.str().contains("nothing was run from line 1 on: the input has a carriage return (CR) as a line end"));
+    CAF_CHECK(s.has_failed());
+  }
+  CAF_CHECK_EQUAL(output.str(), "");
+}
+
+CAF_TEST(a line of broken UTF 16 is not run) {
+  auto s = make();
+  std::istringstream input("\xff\xfeg\0e\0t\0 \0a\0\n\0g\0e\0t\0 \0a\0b"s);
+  s.run_lines(input);
+  CAF_CHECK_EQUAL(output.str(), "r-1 not found 12ms\n");
+  CAF_CHECK(error_output.str().contains("nothing was run from line 2 on: the input has half a character of UTF-16"));
+  CAF_CHECK(s.has_failed());
+}
+
+CAF_TEST(the file of a script must be text with line feeds) {
+  const auto read = [](const std::string& bytes) {
+    auto asked = std::get<request>(parse_input("run -"));
+    std::istringstream input(bytes);
+    const auto wrong = read_script_file(asked, &input);
+    return wrong ? wrong->message : command_of<kv::script_command>(asked)->script.text.str();
+  };
+  CAF_CHECK_EQUAL(read("\xff\xfe#\0\r\0\n\0x\0"s), "#\r\nx");
+  CAF_CHECK(read("SET a 1 # one\rSET b 2\r").starts_with("standard input has a carriage return (CR) as a line end"));
+  CAF_CHECK(read("\xff\xfe#\0x"s).starts_with("standard input has half a character of UTF-16"));
+  for (const auto& bytes : {"#\0x\0"s, "SET a 'Z\xfcrich'"s})
+    CAF_CHECK_EQUAL(read(bytes), "standard input is not text in UTF-8; save it as UTF-8");
 }
 
 CAF_TEST(an input without a command is remarked) {

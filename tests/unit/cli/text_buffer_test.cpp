@@ -47,6 +47,32 @@ CAF_TEST(byte order marks are not part of the text) {
   CAF_CHECK_EQUAL(text_of("\xfe\xff\0g\0\n"s), "g\n");
 }
 
+CAF_TEST(UTF 16 is converted in both byte orders) {
+  const std::string text = "a\n\u00e9\u20ac\U0001F418";
+  CAF_CHECK_EQUAL(text_of("\xff\xfe"s + "a\0\n\0\xe9\0\xac\x20\x3d\xd8\x18\xdc"s), text);
+  CAF_CHECK_EQUAL(text_of("\xfe\xff"s + "\0a\0\n\0\xe9\x20\xac\xd8\x3d\xdc\x18"s), text);
+  CAF_CHECK_EQUAL(text_of("\xff\xfe"), "");
+  // A pair lies across the end of a piece.
+  std::string wide = "\xff\xfex\0"s, plain = "x";
+  for (int i = 0; i < 70'000; ++i) {
+    wide += "\x3d\xd8\x18\xdc";
+    plain += "\U0001F418";
+  }
+  CAF_CHECK(text_of(wide) == plain);
+}
+
+CAF_TEST(broken UTF 16 ends the text before its line) {
+  // An odd last byte, and lone surrogates at the end and within a line.
+  for (const auto& broken : {"y"s, "\x3d\xd8"s, "\x3d\xd8y\0\n\0"s, "\x18\xdcy\0\n\0"s, "\x3d\xd8\x3d\xd8\x18\xdc"s}) {
+    std::stringbuf source("\xff\xfeg\0\n\0x\0"s + broken);
+    text_buffer buffer(source);
+    CAF_CHECK_EQUAL(buffer.sgetc(), 'g');
+    CAF_CHECK(!buffer.is_broken());
+    CAF_CHECK_EQUAL(std::string(std::istreambuf_iterator<char>(&buffer), {}), "g\n");
+    CAF_CHECK(buffer.is_broken());
+  }
+}
+
 CAF_TEST(the first end of the input counts since a terminal reports it only once) {
   struct terminal : std::streambuf {
     int_type underflow() override {

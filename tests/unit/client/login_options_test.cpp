@@ -97,13 +97,15 @@ CAF_TEST(a password comes from a file or from the environment) {
   CAF_CHECK(!client::read_password());
   write(" from a file \n");
   CAF_CHECK_EQUAL(password(), " from a file ");
-  // security::login_secret converts it to text.
-  const std::string utf16(
-      "\xff\xfe"
-      "a\0\n\0",
-      6);
-  write(utf16);
-  CAF_CHECK(password() == utf16);
+  // security::login_secret tries it with and without the mark.
+  write("\ufeffmarked\r\n");
+  CAF_CHECK_EQUAL(password(), "\ufeffmarked");
+  for (const auto& content : {std::string("\xff\xfex\0\n\0", 6), std::string("x\0y\0", 4), std::string("caf\xe9")}) {
+    write(content);
+    const auto refused = client::read_password();
+    CAF_REQUIRE(!refused);
+    CAF_CHECK_EQUAL(refused.error().message, "KAHUNA_PASSWORD_FILE: " + std::string(path) + " is not text in UTF-8; save it as UTF-8");
+  }
   const auto secret = "kahuna_" + std::string(64, 'a');
   for (const auto& content :
        {secret + "\n\n", secret + " \r\n", "\r\n\n " + secret, "\xef\xbb\xbf\t" + secret + "\na comment"}) {

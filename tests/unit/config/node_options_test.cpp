@@ -198,16 +198,17 @@ CAF_TEST(a file is read as people save it) {
   for (const std::string end : {"\r\n", "\r"}) {
     std::string text;
     for (const char c : clean) text += c == '\n' ? end : std::string(1, c);
-    check_same("# a remark" + end + text);
+    if (end == "\r") check_refused({"--config", write_file(directory, "# a remark" + end + text)}, {"carriage return"});
+    else check_same("# a remark" + end + text);
   }
   check_same("; a remark\nNODE_ID = \"n7\"  # its name\nlog_level = DEBUG # more\nelection-timeout = '400ms'\nmax-value-size = 2 mb\nhistory-max-age=7d");
   check_same("node-id =\xc2\xa0n7\xc2\xa0\n" + clean.substr(clean.find('\n') + 1));
   for (const bool is_little : {true, false}) {
     std::string text = is_little ? "\xff\xfe" : "\xfe\xff";
     for (const char c : clean) text += is_little ? std::string{c, '\0'} : std::string{'\0', c};
-    check_same(text);
-    check_refused({"--config", write_file(directory, text.substr(2))}, {"UTF-16"});
+    for (const auto& saved : {text, text.substr(2)}) check_refused({"--config", write_file(directory, saved)}, {"is not text in UTF-8; save it as UTF-8"});
   }
+  check_refused({"--config", write_file(directory, "data-dir = Z\xfcrich\n")}, {"is not text in UTF-8"});
   check_refused({"--config", write_file(directory, "node-id = \"n7\n")}, {"line 1", "no end"});
   check_refused({"--config", write_file(directory, "node-id = \"n7\" n8\n")}, {"line 1", "n8"});
   check_refused({"--config", write_file(directory, "node-id = \xe2\x80\x9cn7\xe2\x80\x9d\n")}, {"line 1", "typographic"});

@@ -54,7 +54,8 @@ const std::map<std::string, std::string> packages{
     {"absl", "absl"},         {"benchmark", "benchmark"}, {"boost", "boost"},           {"caf", "caf"},
     {"isa-l", "isal"},        {"nghttp2", "nghttp2"},     {"nlohmann", "nlohmann"},     {"openssl", "openssl"},
     {"readline", "readline"}, {"rocksdb", "rocksdb"},     {"prometheus", "prometheus"}, {"spdlog", "spdlog"},
-    {"xxhash.h", "xxhash"},   {"zstd.h", "zstd"},         {"zstd_errors.h", "zstd"}, {"lua5.4", "lua"}};
+    {"xxhash.h", "xxhash"},   {"zstd.h", "zstd"},         {"zstd_errors.h", "zstd"}, {"lua5.4", "lua"},
+    {"utf8.h", "utfcpp"}};
 
 // Headers of the standard library that bring in what a core may not touch.
 const std::set<std::string> impure{"<thread>", "<mutex>", "<atomic>", "<condition_variable>", "<future>", "<random>",

@@ -16,8 +16,8 @@ using words = std::vector<std::string>;
 
 program_command order_of(const words& given) {
   auto read = read_program(given, {"true"});
-  if (const auto* wrong = std::get_if<std::string>(&read)) CAF_FAIL(*wrong);
-  return std::get<program_command>(std::move(read));
+  if (!read) CAF_FAIL(read.error());
+  return std::move(*read);
 }
 
 kv::lock_command lock_of(const words& given) {
@@ -58,10 +58,9 @@ CAF_TEST(options that do not fit a program are refused) {
   };
   for (const auto& [given, message] : table) {
     const auto read = read_program(given, {"true"});
-    const auto* wrong = std::get_if<std::string>(&read);
-    CAF_CHECK_EQUAL(wrong != nullptr ? *wrong : "no error", message);
+    CAF_CHECK_EQUAL(read ? "no error" : read.error(), message);
   }
-  CAF_CHECK(std::holds_alternative<std::string>(read_program({"lock", "a"}, {})));
+  CAF_CHECK(!read_program({"lock", "a"}, {}));
   CAF_CHECK(takes_program({"Watch", "a"}));
   CAF_CHECK(!takes_program({"lock"}));
   CAF_CHECK(!takes_program({"set", "a"}));

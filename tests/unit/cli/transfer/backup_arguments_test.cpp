@@ -12,20 +12,19 @@ using words = std::vector<std::string>;
 
 backup_command backup_of(const words& said) {
   const auto read = read_backup_arguments(said);
-  if (const auto* wrong = std::get_if<std::string>(&read)) CAF_FAIL(*wrong);
-  return std::get<backup_command>(read);
+  if (!read) CAF_FAIL(read.error());
+  return std::get<backup_command>(*read);
 }
 
 restore_command restore_of(const words& said) {
   const auto read = read_backup_arguments(said);
-  if (const auto* wrong = std::get_if<std::string>(&read)) CAF_FAIL(*wrong);
-  return std::get<restore_command>(read);
+  if (!read) CAF_FAIL(read.error());
+  return std::get<restore_command>(*read);
 }
 
 std::string why_not(const words& said) {
   const auto read = read_backup_arguments(said);
-  const auto* wrong = std::get_if<std::string>(&read);
-  return wrong != nullptr ? *wrong : "";
+  return read ? "" : read.error();
 }
 
 }  // namespace

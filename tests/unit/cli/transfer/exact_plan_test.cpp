@@ -46,8 +46,7 @@ std::string why_not_whole(const std::vector<key_line>& lines) {
   for (const auto& line : lines)
     if (const auto wrong = check.take(line)) return wrong->message;
   const auto found = check.finish();
-  const auto* why = std::get_if<std::string>(&found);
-  return why != nullptr ? *why : "";
+  return found ? "" : found.error();
 }
 
 key_line marked(key_line line, std::uint64_t keys, std::string prefix = "") {

@@ -11,17 +11,17 @@ namespace {
 
 key_line read(std::string_view line) {
   auto parsed = read_key_line(line);
-  if (const auto* wrong = std::get_if<line_mistake>(&parsed)) CAF_FAIL(wrong->message);
-  CAF_REQUIRE(std::holds_alternative<key_line>(parsed));
-  return std::get<key_line>(std::move(parsed));
+  if (!parsed) CAF_FAIL(parsed.error().message);
+  CAF_REQUIRE(parsed->has_value());
+  return std::move(**parsed);
 }
 
 // Returns "column 7: CAUSE", or only the cause.
 std::string mistake_in(std::string_view line) {
   const auto parsed = read_key_line(line);
-  const auto* wrong = std::get_if<line_mistake>(&parsed);
-  if (wrong == nullptr) return "";
-  return (wrong->column == 0 ? "" : "column " + std::to_string(wrong->column) + ": ") + wrong->message;
+  if (parsed) return "";
+  const auto& wrong = parsed.error();
+  return (wrong.column == 0 ? "" : "column " + std::to_string(wrong.column) + ": ") + wrong.message;
 }
 
 }  // namespace
@@ -37,7 +37,7 @@ CAF_TEST(written lines can be read again) {
   CAF_CHECK_EQUAL(found.expires_at_ms, item.expires_at_ms);
   CAF_CHECK(found.unknown.empty());
   CAF_CHECK(!found.is_of_session);
-  CAF_CHECK(std::holds_alternative<std::monostate>(read_key_line(" \t\r")));
+  CAF_CHECK(!read_key_line(" \t\r").value());
   const auto of_session =
       write_key_line({.key = "a", .value = "1", .revision = 0, .modified = timestamp{9}, .is_of_session = true});
   CAF_CHECK_EQUAL(of_session, "{\"key\":\"a\",\"value\":\"1\",\"revision\":0,\"modified\":\"9\",\"session\":true}\n");
@@ -85,7 +85,7 @@ CAF_TEST(an expiry under another name is refused) {
   for (const std::string name : {"ttl", "TTL", "ttl_ms", "ex", "px", "expiry", "expire_at", "expiresAt", "Expires", "lease"}) {
     CAF_CHECK(mistake_in(with("\"" + name + "\":60"))
                   .starts_with("\"" + name + "\" is not a field of a key, so the key would never expire; use \"expires\""));
-    CAF_CHECK(std::holds_alternative<key_line>(read_key_line(with("\"" + name + "\":60"), {name})));
+    CAF_CHECK(read_key_line(with("\"" + name + "\":60"), {name}).value().has_value());
   }
   // Other programs' forms of "never expires".
   for (const std::string value : {"null", "0", "-1", "\"\""})
@@ -121,9 +121,9 @@ CAF_TEST(common other formats get an error with advice) {
           row{"\x1f\x8b\x08\0\0abc"s, "the file is compressed by gzip; decompress it: zcat FILE | kahuna-cli import"},
           {"\x28\xb5\x2f\xfd\x04"s, "the file is compressed by zstd"},
           {"PK\x03\x04\x14"s, "the file is compressed by zip"},
-          {"{\0\"\0k\0e\0"s, "the file is in UTF-16 without a byte-order mark; save it as UTF-8"},
-          {"\0{\0\"\0k\0e"s, "the file is in UTF-16 without a byte-order mark; save it as UTF-8"},
-          {"SQLite format 3\0"s, "the file is not text"},
+          {"{\0\"\0k\0e\0"s, "the file has NUL bytes, so it is not text in UTF-8; save it as"},
+          {"\0{\0\"\0k\0e"s, "the file has NUL bytes, so it is not text in UTF-8; save it as"},
+          {"SQLite format 3\0"s, "the file has NUL bytes"},
           {"{\"key\":\"Z\xfcrich\",\"value\":\"1\"}", "column 10: the text is not in UTF-8; save the file as UTF-8"},
           {"[{\"key\":\"a\",\"value\":\"1\"}]", "a JSON array, where a line must be one object; if the whole file is JSON"},
           {"[", "a JSON array"},
@@ -135,17 +135,18 @@ CAF_TEST(common other formats get an error with advice) {
           {"{\"key\":\"a\",\"value\":\"1\"},\r", "column 24: a comma after the object; remove it"},
           {"{\"key\":\"a\",\"value\":\"1\"} {\"key\":\"b\",\"value\":\"1\"}",
            "column 25: a second object in the line; write each on its own line"},
-          {"{\"key\":\"a\",\"value\":\"1\"}\r{\"key\":\"b\",\"value\":\"1\"}\r", "a carriage return inside the line"},
-          {"{\"key\":\"a\",\"value\":NaN}", "column 20: NaN is no JSON; write null, or text in double quotes"},
+          {"{\"key\":\"a\",\"value\":\"1\"}\r{\"key\":\"b\",\"value\":\"1\"}\r", "the file has a carriage return (CR) as a line end"},
+          {"{\"key\":\"a\",\"value\":NaN}", "column 20: invalid literal"},
           {"{'key':'a'}", "column 2: JSON has text in double quotes, not in single ones"},
-          {"# keys", "a comment"},
-          {"// keys", "a comment"},
+          {"# keys", "not a JSON object"},
+          {"// keys", "not a JSON object"},
           {"key,value",
-           "columns, as in CSV, not JSON; if the whole file is CSV, import it from its beginning with: format csv"},
-          {"a;1", "columns, as in CSV, not JSON"},
-          {"a\t1", "columns, as in CSV, not JSON"},
-          {"PORT=80", "a name and a value, not JSON; if the whole file is a .env file"},
-          {"set a 1", "a command, not JSON; import does not run commands"},
+           R"(not a JSON object; each line must be one, such as {"key":"a","value":"1"}; if the whole file is in another )"
+           "format, import it from its beginning with: format env, csv, json, consul or etcd"},
+          {"a;1", "not a JSON object"},
+          {"a\t1", "not a JSON object"},
+          {"PORT=80", "not a JSON object"},
+          {"set a 1", "not a JSON object"},
           {"\"a\": 1,", "not a JSON object; each line must be one"},
           {R"({"key":"port","flags":0,"value":"NTQzMg=="})", "\"flags\" shows that this is probably a key of Consul"},
           {R"({"key":"port","flags":0,"value":"hello"})", ""},

@@ -15,8 +15,8 @@ using words = std::vector<std::string>;
 
 std::string told(std::string_view line) {
   const auto read = read_json_request(line);
-  if (const auto* wrong = std::get_if<malformed_request>(&read)) return wrong->id.dump() + " " + wrong->message;
-  const auto& request = std::get<json_request>(read);
+  if (!read) return read.error().id.dump() + " " + read.error().message;
+  const auto& request = read.value();
   std::string text = request.id.dump();
   for (const auto& word : request.words) text += " [" + word + "]";
   if (request.password) text += " password " + *request.password;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "caf/test/unit_test.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/nearest_word.hpp"
 
 using namespace kahuna;
@@ -75,5 +76,4 @@ CAF_TEST(the nearest word) {
 
 CAF_TEST(a Unix time is formatted in UTC) {
   CAF_CHECK_EQUAL(format_utc(1'709'251'199'999, "%F %T"), "2024-02-29 23:59:59");
-  CAF_CHECK_EQUAL(format_utc(0, "%F %T %F %T %F %T"), "");
 }

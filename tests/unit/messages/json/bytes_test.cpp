@@ -37,6 +37,11 @@ CAF_TEST(base64 as in the test vectors of RFC 4648) {
     CAF_CHECK(from_base64(text.substr(0, text.find('='))) == bytes);
   }
   for (const auto* wrong : {"Z", "Zg=g", "Zm 9v", "Zm9vY", "Zm_v"}) CAF_CHECK(!from_base64(wrong));
+  for (const auto* wrong : {"Zg..", "Zg\n", " Zg==", "Zg== ", "Zm9v\r\n", "=Zg"}) CAF_CHECK(!from_base64(wrong));
+  for (const auto* text : {"QQ", "QQ=", "QQ==", "QR=="}) CAF_CHECK(from_base64(text) == "A");
+  CAF_CHECK_EQUAL(to_base64url("\xfb\xff"), "-_8");
+  CAF_CHECK(from_base64url("-_8") == "\xfb\xff");
+  for (const auto* wrong : {"-_8=", "-_8.", "+/8", "-_ 8", "Z"}) CAF_CHECK(!from_base64url(wrong));
 }
 
 CAF_TEST(any bytes are read back from an object) {

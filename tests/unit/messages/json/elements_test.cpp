@@ -89,10 +89,10 @@ CAF_TEST(an error has a position and a cause) {
     std::string cause;
   };
   for (const auto& [text, column, cause] :
-       {row{R"({"key":"a","value":NaN})", 20, "NaN is no JSON; write null, or text in double quotes"},
-        {R"({"value":-Infinity})", 11, "Infinity is no JSON; write null, or text in double quotes"},
-        {R"([nan])", 3, "nan is no JSON; write null, or text in double quotes"},
-        {R"({"é":True})", 6, "True is no JSON; write true"},
+       {row{R"({"key":"a","value":NaN})", 20, "invalid literal"},
+        {R"({"value":-Infinity})", 11, "invalid number; expected digit after '-'"},
+        {R"([nan])", 3, "invalid literal"},
+        {R"({"é":True})", 6, "invalid literal"},
         {R"({'key':'a'})", 2, "JSON has text in double quotes, not in single ones"},
         {R"({"a":1, })", 9, "there is a comma before the }; leave it out"},
         {R"({"a":"b)", 8, "the text ends before its value does"},

@@ -1,6 +1,7 @@
 #define CAF_SUITE whole_file
 #include "cli/transfer/formats/whole_file.hpp"
 
+#include <fstream>
 #include <map>
 #include <sstream>
 
@@ -33,23 +34,23 @@ auto read_file(const std::string& bytes, const std::string& options, const std::
   std::stringbuf source(bytes);
   text_buffer decoded(source);
   std::string text(std::istreambuf_iterator<char>(&decoded), {});
-  const auto order = std::get<import_command>(order_of(options, path));
+  const auto order = std::get<import_command>(order_of(options, path).value());
   return read_whole_file(std::move(text), order.path, order.reading);
 }
 
 // Returns "a=1|b=2|", or "!LINE: CAUSE".
 std::string keys_in(const std::string& bytes, const std::string& options = "", const std::string& path = "-") {
   const auto read = read_file(bytes, options, path);
-  if (const auto* wrong = std::get_if<file_mistake>(&read)) return "!" + std::to_string(wrong->line) + ": " + wrong->message;
+  if (!read) return "!" + std::to_string(read.error().line) + ": " + read.error().message;
   std::string all;
-  for (const auto& entry : std::get<whole_file>(read).keys) all += entry.key + "=" + entry.value + "|";
+  for (const auto& entry : read.value().keys) all += entry.key + "=" + entry.value + "|";
   return all;
 }
 
 std::string remarks_on(const std::string& bytes, const std::string& options = "", const std::string& path = "-") {
   const auto read = read_file(bytes, options, path);
   std::string all;
-  for (const auto& remark : std::get<whole_file>(read).remarks) all += remark + "|";
+  for (const auto& remark : read.value().remarks) all += remark + "|";
   return all;
 }
 
@@ -185,16 +186,42 @@ CAF_TEST(the exports of consul and etcd are decoded) {
                  {etcd_answer(""), "a=|", "without values"}});
 }
 
-CAF_TEST(other formats are named) {
-  check_samples({{"# note\ndb:\n  port: 5432\n", "!0: the file is YAML"},
-                 {"hosts: a,b\n", "!0: the file is YAML"},
-                 {"SET a 1 EX 3600\n", "!0: the file has commands"},
-                 {"*3\r\n$3\r\nSET\r\n", "!0: the file has commands"},
-                 {"[db]\nport=1\n", "!0: the file is INI or TOML"},
-                 {"<?xml version=\"1.0\"?>\n", "!0: the file is XML"},
-                 {"hello\n", "!0: the format of the file is not recognized"},
-                 {"A=1", "!0: key, value and fields are for the formats csv and json", "fields"}});
-  CAF_CHECK(keys_in("a=\\u00e9", "", "app.properties").starts_with("!0: the file is a Java properties file"));
+CAF_TEST(other formats get one error that lists those of import) {
+  const std::string unknown = "!0: the format of the file is not recognized; import reads JSON lines, .env, CSV, JSON";
+  for (const auto* text : {"# note\ndb:\n  port: 5432\n", "hosts: a,b\n", "- a,b\n", "SET a 1 EX 3600\n", "SET a 1,2\n",
+                           "*3\r\n$3\r\nSET\r\n", "[db]\nport=1\n", "<?xml version=\"1.0\"?>\n", "<a>1,2</a>\n", "hello\n"})
+    check_samples({{text, unknown}});
+  CAF_CHECK(keys_in("a=b # c", "", "app.properties").starts_with(unknown));
+  check_samples({{"A=1", "!0: key, value and fields are for the formats csv and json", "fields"},
+                 {"my key,1\n", "my key=1|", "format csv"},
+                 {"\"my key\",1\n", "my key=1|"}});
+}
+
+CAF_TEST(a file with only carriage returns as line ends is refused) {
+  const std::string refused = "!0: the file has a carriage return (CR) as a line end; save it with LF or CR LF";
+  check_samples({{"A=1\rB=2\r", refused},
+                 {"A=1\r", refused},
+                 {"# note\rA=1", refused},
+                 {"A=1\rB=2\r\n", refused, "format env"},
+                 {"key,value\ra,1\r", refused}});
+}
+
+CAF_TEST(no key is taken from a line of broken UTF 16) {
+  const auto first_mistake = [](const std::string& bytes) -> std::string {
+    const testing::temporary_directory folder;
+    const auto path = (folder.path() / "keys").string();
+    std::ofstream(path, std::ios::binary) << bytes;
+    const import_command order;
+    const key_file file(path);
+    key_line_reader lines(file, [] { return true; }, order);
+    while (const auto next = lines.next())
+      if (!*next) return lines.describe(next->error());
+    return "";
+  };
+  const auto lines = ascii_as_utf16("{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":2}");
+  CAF_CHECK_EQUAL(first_mistake(lines), "");
+  CAF_CHECK(first_mistake(lines + "\n").starts_with("line 2: the file has half a character of UTF-16"));
+  CAF_CHECK(first_mistake(ascii_as_utf16("A=1\nB=2") + "\x3d\xd8").starts_with("the file has half a character of UTF-16"));
 }
 
 CAF_TEST(a doubtful separator is asked for first) {
@@ -263,10 +290,10 @@ CAF_TEST(the end of json lines is remarked on) {
 CAF_TEST(options that contradict each other are refused) {
   for (const auto* wrong : {"format yaml", "format", "under", "under app", "exact under a/", "exact format csv",
                             "fields value v", "format env fields", "format jsonl literal", "separator x", "key"})
-    CAF_CHECK(std::holds_alternative<std::string>(order_of(wrong)));
+    CAF_CHECK(!order_of(wrong));
   // A file may have the name of an option.
-  CAF_CHECK(std::get<import_command>(order_of("nx", "preview")).path == "preview");
-  CAF_CHECK(std::get<import_command>(order_of("exact preview")).is_preview);
+  CAF_CHECK(std::get<import_command>(order_of("nx", "preview").value()).path == "preview");
+  CAF_CHECK(std::get<import_command>(order_of("exact preview").value()).is_preview);
 }
 
 CAF_TEST(random keys come back from every format however it is saved) {
@@ -306,8 +333,8 @@ CAF_TEST(random keys come back from every format however it is saved) {
 
 CAF_TEST(values that other readers take differently get a remark) {
   for (const auto* line : {"A=pa$$1", "A=\"pa$$1\"", "A=abc#def", R"(A="a\$b")", R"(A="a\"b")", R"(A='a\\b')"})
-    CAF_CHECK_EQUAL(std::get<whole_file>(read_file(line, "format env")).remarks.size(), 1U);
-  CAF_CHECK(std::get<whole_file>(read_file(R"(A='pa$$1#\b')", "format env")).remarks.empty());
+    CAF_CHECK_EQUAL(read_file(line, "format env").value().remarks.size(), 1U);
+  CAF_CHECK(read_file(R"(A='pa$$1#\b')", "format env").value().remarks.empty());
 }
 
 CAF_TEST(a quote that swallows later entries gets a remark) {
