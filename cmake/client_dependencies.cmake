@@ -31,14 +31,14 @@ if(NOT KAHUNA_HAS_GCC_16)
     "Put GCC 16 or later first in the PATH, unset CXX if it names another compiler, and delete ${CMAKE_BINARY_DIR}.")
 endif()
 
-# Imports a library without a CMake package: finds its header, and links it by name.
+# Imports a library without a CMake package: finds its header, and links it by name. The header may be in the subfolder FOLDER.
 function(kahuna_import name header)
-  cmake_parse_arguments(arg "" "" "LIBRARIES;DEFINITIONS" ${ARGN})
+  cmake_parse_arguments(arg "" "FOLDER" "LIBRARIES;DEFINITIONS" ${ARGN})
   if(TARGET ${name})
     return()
   endif()
   string(MAKE_C_IDENTIFIER ${name}_INCLUDE_DIR directory)
-  find_path(${directory} ${header})
+  find_path(${directory} ${header} PATH_SUFFIXES ${arg_FOLDER})
   if(NOT ${directory})
     set(kahuna_missing "${header} is missing; docs/reference/cpp.md names the packages that the client library needs, and scripts/run installs all" PARENT_SCOPE)
     return()
