@@ -298,7 +298,7 @@ class reader {
         std::erase_if(fitting, [&](const std::string& example) { return *parse(example) < least || *parse(example) > most; });
         std::string advice = what.examples.empty() ? "" : parsed ? "; give one in that range" : "; give a whole number with a unit";
         for (std::size_t i = 0; i < fitting.size(); ++i) advice += (i == 0 ? ", such as " : i + 1 == fitting.size() ? " or " : ", ") + fitting[i];
-        return "is not " + what.name + range + advice;
+        return "is not " + what.name + range + (!parsed && what.name == "a time" && !advice_on_time(value).empty() ? advice_on_time(value) : advice);
       }
       if constexpr (requires { into.value(); })
         into = static_cast<typename Number::value_type>(*parsed);

@@ -9,9 +9,9 @@ tests:
       - { series: 'up{job="kahuna", instance="n1"}', values: '1x10 0x5 1x45' }
       - { series: 'up{job="kahuna", instance="n2"}', values: '1x60' }
       - { series: 'up{job="kahuna", instance="n3"}', values: '1x60' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x10 stale _x4 0 1x44' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x20 0x1 1x38' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x10 0x30 1x18' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x10 stale _x4 0 1x44' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x20 0x1 1x38' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x10 0x30 1x18' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x10 stale _x4 1x45' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x60' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n3"}', values: '1x10 0x20 1x30' }
@@ -33,9 +33,9 @@ tests:
       - { series: 'up{job="kahuna", instance="n1"}', values: '0x60' }
       - { series: 'up{job="kahuna", instance="n2"}', values: '1x60' }
       - { series: 'up{job="kahuna", instance="n3"}', values: '1x60' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n1", partition="0"}', values: '_x60' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x60' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x60' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n1", partition="0"}', values: '_x60' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x60' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x60' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n1"}', values: '0x60' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n2"}', values: '1x60' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n2", node="n3"}', values: '1x60' }
@@ -189,9 +189,9 @@ tests:
       - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n1", partition="7"}', values: '1x6 0x54' }
       - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x60' }
       - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="7"}', values: '1x6 0x54' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n3", partition="7"}', values: '1x6 stale' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n4", partition="7"}', values: '1x6 stale' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n5", partition="7"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n3", partition="7"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n4", partition="7"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n5", partition="7"}', values: '1x6 stale' }
     promql_expr_test:
       - { eval_time: 1m30s, expr: *firing, exp_samples: [] }
       - { eval_time: 1m50s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaPartitionWithoutLeader", severity="critical"}', value: 1 }] }
@@ -202,9 +202,9 @@ tests:
       - { series: 'up{job="kahuna", instance="n1"}', values: '1x60' }
       - { series: 'up{job="kahuna", instance="n2"}', values: '1x6 0x54' }
       - { series: 'up{job="kahuna", instance="n3"}', values: '1x6 0x54' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x6 0x54' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x6 stale' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x6 0x54' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x6 stale' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n1"}', values: '1x60' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n2"}', values: '1x6 0x54' }
       - { series: 'kahuna_peer_alive{job="kahuna", instance="n1", node="n3"}', values: '1x6 0x54' }
@@ -220,9 +220,9 @@ tests:
       - { series: 'up{job="kahuna", instance="n3"}', values: '1x6 0x54' }
       - { series: 'up{job="kahuna-test", instance="t1"}', values: '1x60' }
       - { series: 'up{job="shop", instance="s1"}', values: '0x60' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x6 stale' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x6 stale' }
-      - { series: 'kahuna_raft_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n1", partition="0"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n2", partition="0"}', values: '1x6 stale' }
+      - { series: 'kahuna_partition_has_leader{job="kahuna", instance="n3", partition="0"}', values: '1x6 stale' }
     promql_expr_test:
       - { eval_time: 1m30s, expr: *firing, exp_samples: [] }
       - { eval_time: 1m50s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDown", severity="critical"}', value: 1 }] }

@@ -52,9 +52,6 @@ actor_cluster::actor_cluster(world& shared) : exchange(shared), dice_(shared.dic
   settings_.log_bytes_to_flush = 2'000;
   settings_.events = &events_;
   settings_.fatal = [](const error& e) { throw violation("a start finds damage: " + e.message); };
-  // Of an older release: leaders copy no ephemeral keys.
-  static const shared_format_level older{routing::leader_setting::level_min - 1};
-  settings_.level = &older;
   settings_.during_sync = [this] { go_on_during_sync(); };
   settings_.make_gateway = [this](node_id id) { return make_gateway(static_cast<int>(id.value) - 1); };
   settings_.make_link = [this](node_id from, node_id to) { return make_link(from, to); };

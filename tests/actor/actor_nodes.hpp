@@ -88,7 +88,6 @@ struct actor_nodes_settings {
   bool may_share_log = false;
   bool confirms_together = false;  // reads, of all partitions
   std::function<void()> during_sync = nullptr;
-  const shared_format_level* level = &newest_format_level;
   std::function<void(actors::cluster_settings&)> change_cluster = nullptr;  // what its cluster actor is given besides
 };
 
@@ -142,7 +141,6 @@ inline void start_actors(actor_node& n, caf::actor_system& sys, const routing::p
     settings.manager.options = {settings.raft.partition, routing::slices_of(map)};
     settings.manager.options.may_commit_jointly = true;
     settings.events = given.events;
-    settings.level = given.level;
     settings.snapshot_piece_bytes = given.snapshot_piece_bytes;
     n.hosted.push_back(sys.spawn(partition_actor, settings, partition_peers{n.gateway, n.log_writer, n.data_keeper, n.cluster, n.links, n.confirmer},
                                  [peers](raft_peer_handle peer) { peers->push_back(std::move(peer)); }));

@@ -34,7 +34,6 @@ struct node : actor_node {
 struct fixture : test_coordinator_fixture<> {
   fixture() {
     map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}, {"n3", "h:3"}}, 1, 3);
-    map.level = map.noted_level = format_level_max;
   }
 
   ~fixture() override {
@@ -314,21 +313,6 @@ CAF_TEST(only the leader of partition zero changes users and rights) {
   CAF_CHECK(reply.refusal->code == errc::not_leader);
 }
 
-CAF_TEST(a leader that is too old for users and rights is named by the others) {
-  start_all();
-  const auto old = leader(), at = another_than(old);
-  post(nodes[at].cluster, peer_seen{old, true, 2});
-  const auto words = "unavailable: partition 0 is led by " + name_of(old) + ", which runs an older release";
-  CAF_CHECK(refusal(at).starts_with(words));
-  CAF_CHECK(refusal(at, "").starts_with(words));
-  ask(at, access::show_access{});
-  run_jobs();
-  CAF_CHECK(answer(at).refusal.has_value());
-  // It may no longer lead.
-  post(nodes[at].cluster, peer_seen{old, false});
-  CAF_CHECK(refusal(at).starts_with("not_leader: "));
-}
-
 // A client speaks TLS to all nodes or to none.
 CAF_TEST(a leader that the client can not reach is named while a cluster is being secured) {
   start_all();
@@ -372,22 +356,6 @@ CAF_TEST(only the newest revision of the access record is kept) {
     CAF_CHECK(!damage);
     CAF_CHECK(revisions == std::vector<std::int64_t>{2});
   }
-}
-
-CAF_TEST(below its format level the access record can be read and not changed) {
-  map.level = map.noted_level = 2;
-  start_all();
-  const auto at = leader();
-  post(nodes[at].cluster, peer_seen{another_than(at), true, 2});
-  ask(at, access::add_user{"ann"});
-  run_jobs();
-  const auto reply = answer(at);
-  CAF_REQUIRE(reply.refusal.has_value());
-  CAF_CHECK(reply.refusal->code == errc::unavailable);
-  CAF_CHECK(reply.refusal->message.find(name_of(another_than(at))) != std::string::npos);
-  ask(at, access::show_access{});
-  run_jobs();
-  CAF_CHECK(!answer(at).refusal);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

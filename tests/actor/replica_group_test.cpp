@@ -101,7 +101,6 @@ struct fixture : test_coordinator_fixture<> {
     for (int i = 1; i <= 3; ++i) members.emplace_back("n" + std::to_string(i), "h:" + std::to_string(i));
     map = routing::form_cluster(members, partitions, 3);
     if (shares_log) {
-      map.level = map.noted_level = routing::leader_setting::level_min;
       map.sharing = partitions - 1;
     }
     for (std::uint32_t i = 1; i <= 3; ++i) {
@@ -850,9 +849,8 @@ CAF_TEST(the cluster knows where its replicas stand) {
 }
 
 // Until then a write would be in no history.
-CAF_TEST(a new cluster is not ready before its stores have its format level) {
+CAF_TEST(a new cluster is not ready before it has stored its first map) {
   auto alone = routing::form_cluster({{"n1", "h:1"}}, 1, 1);
-  alone.level = alone.noted_level = format_level_max;
   shared_format_level of_stores;
   actor_node n;
   n.id = node_id{1};
@@ -873,8 +871,8 @@ CAF_TEST(a new cluster is not ready before its stores have its format level) {
     self->receive([&](const node_status& status) { reason = status.readiness.is_ready ? "" : status.readiness.reason; });
     return reason;
   };
-  CAF_CHECK_EQUAL(why_not_ready(), "the new cluster does not have its format level yet");
-  of_stores.raise(format_level_max);
+  CAF_CHECK_EQUAL(why_not_ready(), "the new cluster has not stored its first partition map yet");
+  of_stores.note_formed(wall_ms());
   CAF_CHECK_EQUAL(why_not_ready(), "");
   end_actors(n);
   run_jobs();

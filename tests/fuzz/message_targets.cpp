@@ -249,12 +249,12 @@ void fuzz_handshake(std::string_view input) {
   const auto said = checked_decode<hello>(first->body);
   if (!said) return;
   static const auto map = sample_map();
-  const auto verdict = check_hello(*said, {map, node_id{1}, 300});
-  if (const auto* refused = std::get_if<refusal>(&verdict)) {
-    KAHUNA_CHECK(refused->is_final && !refused->reason.message.empty());
+  const auto verdict = check_hello(*said, {map, node_id{1}});
+  if (!verdict) {
+    KAHUNA_CHECK(verdict.error().is_final && !verdict.error().reason.message.empty());
     return;
   }
-  const auto version = std::get<std::uint16_t>(verdict);
+  const auto version = *verdict;
   KAHUNA_CHECK(version >= std::max(protocol_version_min, said->version_min) &&
                    version <= std::min(protocol_version_max, said->version_max),
                version);

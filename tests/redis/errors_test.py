@@ -15,7 +15,6 @@ class Errors(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(start_cluster())
         self.node = self.cluster.nodes[0]
-        wait_for("the format level to rise", lambda: self.cluster.ask("status")["format_level"] > 1)
 
     def errors(self) -> dict[tuple[str, str, str], int]:
         page = self.node.page("/metrics")

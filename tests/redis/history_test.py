@@ -27,7 +27,6 @@ def attempt(cluster: Cluster, *words: str) -> subprocess.CompletedProcess[str]:
 
 def start_at_newest_level() -> Cluster:
     cluster = start_cluster()
-    wait_for("the format level to rise", lambda: cluster.ask("status")["format_level"] > 1)
     return cluster
 
 

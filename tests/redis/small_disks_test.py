@@ -30,7 +30,6 @@ UNSHARE = ["unshare", "--map-root-user", "--mount"]
 class Sessions(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(3, memory=0, disk=DISK_BYTES, has_redis=True))
-        wait_for("the format level to rise", lambda: self.cluster.ask("status")["format_level"] > 1)
         self.has_ended = threading.Event()
         self.began = self.last_written_at = time.monotonic()
 

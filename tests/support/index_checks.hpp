@@ -100,6 +100,15 @@ inline void erase_index(persistence::ordered_store& store) {
   static_cast<void>(store.flush());
 }
 
+// The same for a release that has no list of changes either.
+inline void erase_changes(persistence::ordered_store& store) {
+  const auto batch = store.make_batch();
+  batch->erase_range(persistence::family::change, "", "\xff");
+  const auto failure = store.write(*batch, persistence::sync::no);
+  KAHUNA_CHECK(!failure);
+  erase_index(store);
+}
+
 // The same for a release whose index has no values and no rows of absent keys.
 inline void empty_index(persistence::ordered_store& store) {
   using namespace persistence;
@@ -108,13 +117,16 @@ inline void empty_index(persistence::ordered_store& store) {
   const auto cursor = store.cursor(family::index);
   for (cursor->seek(""); cursor->is_valid(); cursor->next()) {
     const auto key = cursor->key();
-    if (key.size() == rows_prefix_bytes)
-      batch->put(family::index, key,
-                 encode_record(key, decode_record<index_progress>(key, cursor->value()).value(), format_level_of_index));
-    else if (presence{key[rows_prefix_bytes - 1]} == presence::present)
+    if (key.size() == rows_prefix_bytes) {
+      auto progress = decode_record<index_progress>(key, cursor->value()).value();
+      progress.is_full = false;
+      progress.filled_upto.reset();
+      batch->put(family::index, key, encode_record(key, progress));
+    } else if (presence{key[rows_prefix_bytes - 1]} == presence::present) {
       batch->put(family::index, key, encode_index_row(key, decode_index_row(key, cursor->value(), 0).value()));
-    else
+    } else {
       batch->erase(family::index, key);
+    }
   }
   const auto failure = store.write(*batch, sync::no);
   KAHUNA_CHECK(!failure && !cursor->damage());

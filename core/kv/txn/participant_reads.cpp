@@ -169,8 +169,6 @@ void participant::promise_reserved(const partition_request& request, const parti
   for (const auto& found : verdict.found)
     if (found.newest && found.newest->is_live(found.judged_ms))
       lower_expiry(verdict.valid_until_ms, found.newest->expires_at_ms);
-  if (!std::get<participant_reserve>(asked.body).keys.empty())
-    for (auto& found : std::exchange(verdict.found, {})) verdict.reserved.push_back(std::move(found.newest));
   if (asked.partition == asked.anchor) return host_.reply_now(request.origin, participant_response(std::move(verdict)));
 
   KAHUNA_SOMETIMES("transaction.keys_reserved");

@@ -53,7 +53,7 @@ void node_members::step(routing::membership_input input) {
   core_.check_invariants();
   auto ready = core_.take_ready();
   if (ready.is_read_wanted) ask_system(map_access_.read());
-  if (ready.write) ask_system(map_access_.write(messages::encode(ready.write->record, ready.write->record.noted_level), ready.write->expected_revision));
+  if (ready.write) ask_system(map_access_.write(messages::encode(ready.write->record), ready.write->expected_revision));
   if (ready.news && ready.news->version > map_->version) adopt(std::move(*ready.news));
   for (const auto& answered : ready.answers)
     if (const auto asked = commands_.extract(answered.token)) asked.mapped()(answered);

@@ -45,12 +45,10 @@ instant node::steady_now() const {
 void node::start() {
   ++life_;
   is_up_ = true;
-  // Nodes are upgraded at different times, over one release or more, and some go back to an older one; not where the directory is noted not to
-  // be for it.
+  // Nodes are upgraded at different times, and some go back to the previous release, unless their directory forbids it.
   const auto program = is_upgraded_ ? 3 : (life_ + static_cast<std::uint64_t>(number_)) % 4;
   const auto noted = remembered_->noted_level;
-  speaks_ = program == 0 ? noted : program == 1 ? std::min(static_cast<format_level>(noted + 1), format_level_max) : format_level_max;
-  if (board_.w.options.upgrade_interval_ms != 0 && !is_upgraded_) speaks_ = std::max<format_level>(noted, format_level_max - 1);
+  speaks_ = program == 0 || (board_.w.options.upgrade_interval_ms != 0 && !is_upgraded_) ? noted : format_level_max;
   has_heard_time_ = false;
   begin_meetings();
   start_clock();
@@ -519,7 +517,9 @@ map_pointer form_simulated_cluster(const cluster_options& options, const std::st
   std::vector<std::pair<std::string, std::string>> founders;
   for (int i = 1; i <= options.nodes; ++i) founders.emplace_back(prefix + std::to_string(i), prefix + std::to_string(i) + ":1");
   const auto replicas = options.has_members() ? options.replication : options.nodes;
-  const auto formed = routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas));
+  auto formed = routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas));
+  // The level changes nothing but the map, so this one stands for that of a previous release.
+  formed.level = formed.noted_level = format_level_max - 1;
   return std::make_shared<const routing::partition_map>(options.is_formed_as_planned ? kahuna::replica::formed_as_planned(formed) : formed);
 }
 

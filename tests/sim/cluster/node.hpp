@@ -162,7 +162,6 @@ class node {
 
  private:
   // --- node_confirmer.cpp
-  static constexpr format_level level_of_questions = 5;
   void look_who_can_be_asked();
   void settle_rounds();
   void honour_rounds();
@@ -233,7 +232,7 @@ class node {
   failing_reads reads_;
   // --- of this life
   std::uint64_t life_ = 0;
-  format_level speaks_ = format_level_first;
+  format_level speaks_ = format_level_max;
   bool is_up_ = false;
   bool is_gone_ = false;
   std::unique_ptr<node_members> members_;

@@ -6,7 +6,7 @@
 namespace kahuna::testing {
 
 bool node::confirms_reads() const {
-  return speaks_ >= level_of_questions && board_.w.options.reads == raft::read_mode::read_index;
+  return board_.w.options.reads == raft::read_mode::read_index;
 }
 
 void node::confirm(raft::leadership_rounds::reads_of reads) {
@@ -19,7 +19,7 @@ void node::confirm(raft::leadership_rounds::reads_of reads) {
 void node::look_who_can_be_asked() {
   for (const auto& other : board_.nodes) {
     if (other.get() == this) continue;
-    const bool can_be_asked = other->is_up() && other->speaks() >= level_of_questions;
+    const bool can_be_asked = other->is_up();
     const auto known = askable_.find(other->id());
     if (can_be_asked ? known != askable_.end() && known->second == other->life_ : known == askable_.end()) continue;
     can_be_asked ? static_cast<void>(askable_[other->id()] = other->life_) : static_cast<void>(askable_.erase(other->id()));

@@ -68,8 +68,8 @@ bool node::has_met(node& other) {
   const auto its = other.met_[id()];
   if (own.life == other.life_ && its.life == life_) {
     if (!own.is_noted || !its.is_noted) return false;
-    if (!takes_part()) known_->on_known_by(other.id(), true);
-    if (!other.takes_part()) other.known_->on_known_by(id(), true);
+    if (!takes_part()) known_->on_known_by(other.id());
+    if (!other.takes_part()) other.known_->on_known_by(id());
     return true;
   }
   const bool can_talk = other.is_up() && !other.is_paused() && !board_.net.is_cut(number_, other.number_) &&

@@ -86,7 +86,6 @@ class web_caller {
     ports::common::front_settings settings;
     settings.cluster.endpoints = {endpoint};
     settings.cluster.system = &system_;
-    settings.level = [] { return format_level_max; };
     door_ = std::make_unique<ports::api::api_door>(std::make_shared<ports::common::front>(std::move(settings), thread_));
   }
   ~web_caller() { door_.reset(); }

@@ -279,7 +279,7 @@ std::optional<cluster_view> cluster::view_over_tls(int node) const {
   wire_client asking(port(node), administrator_, host(node));
   const auto welcome = asking.shake_hands(static_cast<std::uint64_t>(process_id(node)), patience);
   if (!welcome) return std::nullopt;
-  // The node may be of an earlier release.
+  // The node may be of the previous release.
   std::vector<char> question;
   messages::append_frame(question, messages::frame_kind::cluster_request, messages::cluster_request{1, {}}, welcome->version);
   if (!asking.say({question.begin(), question.end()})) return std::nullopt;
@@ -383,7 +383,6 @@ bool cluster::is_settled(const cluster_view& seen) const {
   for (int node = 1; node <= size(); ++node) founders.emplace_back(node_name(node), "");
   const auto factor = option_value("--replication-factor");
   auto map = routing::form_cluster(founders, static_cast<std::uint32_t>(seen.partitions.size()), factor.empty() ? 3 : static_cast<std::uint32_t>(std::stoi(factor)));
-  map.level = format_level_max;
   if (are_leaders_spread_) map.leaders.choice = routing::leader_choice::spread;
   while (const auto step = routing::next_step(map, routing::active_members(map))) map.placements[step->partition.value].voters = step->replicas;
   const auto plan = replica::plan_layout(map).value();

@@ -37,7 +37,6 @@ struct served {
 
   void start() {
     nodes.start_all_and_wait();
-    CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return status().value("format_level", 0) >= 5; }, milliseconds(50)));
   }
 
   // Returns what was said, without times.

@@ -35,12 +35,6 @@ struct fixture {
     return std::regex_replace(ran.output + ran.error, std::regex(" [0-9.]+ms"), "");
   }
 
-  // Within a second a cluster reaches its format level. Only then it records changes, marks sessions' keys and takes settings.
-  void await_level() {
-    const auto level = [&] { return json::parse(cli({"--format", "json", "-e", "status"}).output).value("format_level", 0); };
-    CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return level() >= 5; }, milliseconds(50)));
-  }
-
   std::string exported(std::vector<std::string> more = {}) {
     more.insert(more.begin(), "export");
     const auto ran = cli(std::move(more));
@@ -108,7 +102,6 @@ CAF_TEST(many keys are deleted after a question) {
 }
 
 CAF_TEST(several keys in one command and the history of a key) {
-  await_level();
   CAF_CHECK_EQUAL(said({}, "set h/1 a\nset h/2 b\n"), "r0 set\nr0 set\n");
   pause_briefly(milliseconds(2));  // a date names a whole millisecond, which must not include the deletion
   CAF_CHECK_EQUAL(said({}, "get h/1 h/2 h/3\ndelete h/1 h/3\n"), "r0 h/1 a\nr0 h/2 b\nr-1 h/3 not found\n2 keys\n1 deleted\n");
@@ -407,7 +400,6 @@ CAF_TEST(probable mistakes in scripts get a warning) {
 }
 
 CAF_TEST(an exact import makes the keys those of the export) {
-  await_level();
   CAF_CHECK_EQUAL(cli({}, "set a/1 one\nset a/2 two\nset a/3 three\nset b/1 other\n").status, 0);
   const temporary_directory home;
   const auto save = [&](const std::string& name, const std::string& lines) {

@@ -493,13 +493,10 @@ CAF_TEST(a program built elsewhere finds the installed library) {
   const auto ran = run({build + "/external", nodes.endpoint(1)});
   CAF_CHECK_EQUAL(ran.status, 0);
   CAF_CHECK_EQUAL(ran.output, "built elsewhere\n");
-  const auto older = run({build + "/external_of_0_1", nodes.endpoint(1)});
-  CAF_CHECK_EQUAL(older.status, 0);
-  CAF_CHECK_EQUAL(older.output, "built long ago\n");
 
   // An example that was copied from its documentation compiles, and a watch that ends before it begins is warned of.
   const auto compile = [&](const std::string& file) {
-    return run({"/usr/bin/env", "g++", "-std=c++20", "-Wall", "-Werror", "-fsyntax-only", "-isystem", prefix + "/include", file}, "",
+    return run({"/usr/bin/env", "g++", "-std=c++23", "-Wall", "-Werror", "-fsyntax-only", "-isystem", prefix + "/include", file}, "",
                milliseconds(120'000));
   };
   const auto example = compile(prefix + "/share/doc/kahuna/examples/leader.cpp");

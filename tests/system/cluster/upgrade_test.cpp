@@ -1,11 +1,9 @@
-// Data of released programs opens completely, a released cluster is upgraded node by node under load, and released clients work
-// with a new cluster.
-//
-// The last two need the programs that scripts/released builds. KAHUNA_TRIAL_GROWTH (messages/codec/trial_growth.hpp) adds
-// fields to the nodes' classes.
+// Data of all releases opens completely, a cluster of the previous release is upgraded node by node under load, and its clients
+// work with a new cluster. The last two need the programs that scripts/released builds. tests/migration opens whole clusters.
 #define CAF_SUITE system_upgrade
 #include "caf/test/unit_test.hpp"
 
+#include <atomic>
 #include <fstream>
 #include <future>
 #include <optional>
@@ -50,7 +48,6 @@ class lasting_claims {
  public:
   explicit lasting_claims(const std::vector<std::string>& endpoints)
       : client_(connect_or_fail(endpoints, milliseconds(20'000))),
-        // Begins once all nodes know watches.
         counts_(client_.watch({.key = "count", .with_state = true})) {}
 
   void take() {
@@ -61,7 +58,6 @@ class lasting_claims {
   }
 
   void check() {
-    if (!lock_) return;
     const auto count = std::to_string(++count_);
     CAF_REQUIRE(client_.set(set_of("count", count)).has_value());
     expected_ += count + ' ';
@@ -131,6 +127,7 @@ void check_upgrade(int level) {
   CAF_REQUIRE(reaches_level(nodes, 1, level));
   register_load load(nodes.endpoints());
   lasting_claims claims(nodes.endpoints());
+  claims.take();
   load.start();
   const auto serves = [&] {
     CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
@@ -150,26 +147,15 @@ void check_upgrade(int level) {
   serves();
   CAF_CHECK(has_level(nodes, 2, level));
   replace_program(nodes, 1, "");
-  // New nodes also refuse operations unknown to old ones, and never drop their conditions.
-  for (int i = 0; i < 16; ++i) {
-    const auto key = "conditional-" + std::to_string(i);
-    const auto asked = nodes.run_cli(1 + i % 3, {"--timeout", "2000"},
-                                     "set " + key + " \"kept\"\ndelete " + key + " cmp \"other\"\nget " + key + "\n");
-    CAF_CHECK(asked.output.contains("r0 kept"));
-  }
-  for (const std::string command : {"lock mixed", "set mixed 1 session"}) {
-    if (level >= 4) break;
-    const auto asked = nodes.run_cli(2, {"--timeout", "2000"}, command + '\n');
-    CAF_CHECK_NOT_EQUAL(asked.status, 0);
-    if (!asked.output.contains("older release")) CAF_ERROR(command << ": " << asked.output);
-  }
-  // An upgraded node runs a transaction by HTTP in steps, without waiting for the format level of whole ones.
-  if (level == 5) {
-    const std::string order = R"(-d '{"operations":[{"op":"add","key":"mixed/n","value":1}]}' h/v1/transaction)";
-    CAF_CHECK_EQUAL(curl(nodes.http_port(1), order + "?timeout=60s").status, 200);
-    CAF_CHECK_EQUAL(curl(nodes.http_port(1), "-H 'Kahuna-Request: client=a, number=1' " + order + "?timeout=500ms").status,
-                    503);
-    CAF_CHECK_EQUAL(curl(nodes.http_port(1), "h/v1/keys/mixed/n").body, "1");
+  // A retry at another release gets the answer of the first attempt.
+  for (const int first : {1, 3}) {
+    const auto key = "retried/" + std::to_string(first);
+    const auto order = "-H 'Kahuna-Request: client=a" + std::to_string(first) + R"(, number=1' -d '{"operations":[{"op":"add","key":")" +
+                       key + R"(","value":1}]}' h/v1/transaction?timeout=60s)";
+    const auto answer = curl(nodes.http_port(first), order);
+    CAF_CHECK_EQUAL(answer.status, 200);
+    CAF_CHECK_EQUAL(curl(nodes.http_port(4 - first), order).body, answer.body);
+    CAF_CHECK_EQUAL(curl(nodes.http_port(2), "h/v1/keys/" + key).body, "1");
   }
   // Members change, and leaders die, in the mixed state.
   const int added = nodes.add_node();
@@ -183,9 +169,8 @@ void check_upgrade(int level) {
   serves();
 
   CAF_CHECK(reaches_level(nodes, 1, kahuna::format_level_max));
-  claims.take();
   serves();
-  // The new operations work, and their results survive a restart.
+  // Locks and sessions work, and their results survive a restart.
   const auto together =
       nodes.run_cli(2, {}, "lock upgraded ex 1m note new\nset upgraded/1 here session\nget upgraded/1\nholders upgraded\n");
   CAF_CHECK_EQUAL(together.status, 0);
@@ -281,6 +266,29 @@ void check_released_client(int level) {
     CAF_CHECK(loaded.output.contains("\"errors\":{}"));
     CAF_MESSAGE(workload << ": " << loaded.output);
   }
+
+  // Steps are repeated at the next leader, which compares their digests and those of their answers.
+  std::string counting;
+  for (int i = 0; i < 200; ++i) counting += "add plain 1\natomic 'add whole 1' 'get plain'\n";
+  const std::vector<std::string> patient{old + "/kahuna-cli", "-c", nodes.endpoint(1) + ',' + nodes.endpoint(2), "--timeout", "60000"};
+  std::atomic<bool> is_over{false};
+  int rounds = 0;
+  auto failures = std::async(std::launch::async, [&] {
+    std::string errors;
+    for (; !is_over; ++rounds)
+      if (const auto counted = run(patient, counting); counted.status != 0) errors += counted.output + counted.error;
+    return errors;
+  });
+  for (int times = 0; times < 3; ++times) {
+    nodes.kill(nodes.busiest_leader());
+    nodes.start_all_and_wait();
+  }
+  is_over = true;
+  CAF_CHECK_EQUAL(failures.get(), "");
+  const auto steps = run(patient, "begin\nexists plain\nget whole\nget by bucket b1\nadd plain 1\nadd whole 1\ncommit\n");
+  CAF_CHECK_EQUAL(steps.status, 0);
+  for (const std::string key : {"plain", "whole"})
+    CAF_CHECK_EQUAL(std::stoi(nodes.run_cli(1, {"--raw", "--get", key}).output), 200 * rounds + 1);
 }
 
 // Five nodes with three replicas have several leaders and logs, so coordinators and participants of different releases meet.
@@ -335,13 +343,6 @@ void check_upgrade_of_five_nodes(int level) {
   if (verified.status != 0) CAF_ERROR(verified.output << verified.error);
 }
 
-void check_older_releases(int first_level, void (*check)(int level)) {
-  for (int level = first_level, last = last_released_level(); level < last; ++level) {
-    CAF_MESSAGE("format level " << level);
-    check(level);
-  }
-}
-
 }  // namespace
 
 CAF_TEST(data directories of released programs open without loss) {
@@ -363,32 +364,15 @@ CAF_TEST(five nodes of the previous release are upgraded node by node under load
 CAF_TEST(founders of the previous release form a cluster with a newer one that was started first) {
   const auto old = released_programs(last_released_level());
   if (old.empty()) return;
-  cluster nodes;
-  nodes.start(1);
-  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return nodes.view(1).has_value(); }));
-  for (const int node : {2, 3}) nodes.set_program(node, old + "/kahuna-node");
-  nodes.start_all_and_wait();
-  CAF_CHECK(reaches_level(nodes, 1, last_released_level()));
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "formed", "together"}).status, 0);
+  for (const std::string logs : {"shared", "own"}) {
+    cluster nodes({3, {"--logs", logs}});
+    nodes.start(1);
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return nodes.view(1).has_value(); }));
+    for (const int node : {2, 3}) nodes.set_program(node, old + "/kahuna-node");
+    nodes.start_all_and_wait();
+    CAF_CHECK(reaches_level(nodes, 1, last_released_level()));
+    CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "formed", "together"}).status, 0);
+    CAF_CHECK(nodes.run_cli(1, {"cluster"}).output.contains("redis0:"));
+  }
 }
 CAF_TEST(clients of the previous release work with a new cluster) { check_released_client(last_released_level()); }
-
-CAF_TEST(a cluster of each older release is upgraded node by node under load) { check_older_releases(1, check_upgrade); }
-CAF_TEST(five nodes of an older release are upgraded node by node under load) {
-  check_older_releases(7, check_upgrade_of_five_nodes);
-}
-CAF_TEST(clients of each older release work with a new cluster) { check_older_releases(1, check_released_client); }
-
-CAF_TEST(a watch is told when keys of an older release expire) {
-  const auto old = released_programs(3);
-  if (old.empty()) return;
-  cluster nodes({1});
-  nodes.set_program(1, old + "/kahuna-node");
-  nodes.start_all_and_wait();
-  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {}, "set before/k 1 ex 15s\n").status, 0);
-  replace_program(nodes, 1, "");
-  CAF_REQUIRE(reaches_level(nodes, 1, kahuna::format_level_max));
-  const auto watched = nodes.run_cli(1, {}, "watch by bucket before state for 16s\n");
-  CAF_CHECK(watched.output.contains("is before/k 1"));
-  CAF_CHECK(watched.output.contains("expired before/k"));
-}

@@ -227,43 +227,17 @@ CAF_TEST(a node survives malformed connections and stays small) {
   CAF_CHECK(lines < 500);
 }
 
-// The answer to an operation of level 3 can't be written at level 1.
-CAF_TEST(a node survives a client that asks for more than it says that it speaks) {
+CAF_TEST(a client of an older release is refused once and told what to do) {
   victim target;
-  wire_client honest(target.nodes.port(1));
-  const auto welcome = honest.shake_hands(78);
-  CAF_REQUIRE(welcome.has_value());
-
-  wire_client other(target.nodes.port(1));
-  auto hello = client_hello(79);
-  hello.version_max = kahuna::format_level_first;
-  CAF_REQUIRE(other.socket().send(frame_bytes(frame_kind::hello, hello)));
-  messages::client_request request;
-  request.issued_at = welcome->now;
-  request.budget_ms = 2000;
-  request.op = kahuna::kv::add_request{.key = "hostile/count"};
-  const auto ask = [&] {
-    ++request.sequence;
-    other.socket().send(frame_bytes(frame_kind::client_requests, messages::client_requests{welcome->now, {request}}));
-    const auto reply = other.receive(milliseconds(20'000));
-    const auto* failure = reply ? std::get_if<kahuna::error>(&reply->response) : nullptr;
-    return failure != nullptr ? std::optional(failure->code) : std::nullopt;
-  };
-  // `unavailable` until the new cluster has risen to the level that has the operation.
-  CAF_CHECK(eventually(milliseconds(60'000), [&] { return ask() == kahuna::errc::internal; }));
-  target.check_it_serves();
-}
-
-// Nor can the answer to a frame of level 3.
-CAF_TEST(a client of an older level that sends newer frames is hung up on) {
-  victim target;
-  wire_client other(target.nodes.port(1));
+  wire_client older(target.nodes.port(1));
   auto hello = client_hello(80);
-  hello.version_max = kahuna::format_level_first;
-  CAF_REQUIRE(other.say(frame_kind::hello, hello));
-  CAF_REQUIRE(other.say(frame_kind::access_request, messages::access_request{1, kahuna::access::show_access{}}));
-  CAF_CHECK(other.is_closed_within(at_once));
-  CAF_CHECK_EQUAL(target.closed_as_malformed(), 1.0);
-  CAF_CHECK(target.nodes.is_running(1));
+  hello.version_min = kahuna::format_level_first;
+  hello.version_max = kahuna::format_level_min - 1;
+  CAF_REQUIRE(older.say(frame_kind::hello, hello));
+  const auto heard = older.hear(milliseconds(20'000));
+  CAF_REQUIRE(heard && heard->kind == frame_kind::refusal);
+  const auto refusal = messages::decode<messages::refusal>(heard->body).value();
+  CAF_CHECK(refusal.is_final && refusal.reason.message.starts_with("this client is older than release 0.4.0"));
+  CAF_CHECK(older.is_closed_within(at_once));
   target.check_it_serves();
 }

@@ -1,4 +1,4 @@
-// Each metric in the dashboard and alert rules of monitoring/ is on a node's /metrics, and status shows doubtful options.
+// Each metric in the dashboard and alert rules of monitoring/ is on a node's /metrics.
 #define CAF_SUITE system_monitoring
 #include "caf/test/unit_test.hpp"
 
@@ -64,12 +64,4 @@ CAF_TEST(each alert has a test) {
   for (std::sregex_iterator at(rules.begin(), rules.end(), alert), end; at != end; ++at, ++alerts)
     CAF_CHECK_NOT_EQUAL(tests.find("alertname=\"" + at->str(1) + '"'), std::string::npos);
   CAF_CHECK_GREATER(alerts, 5);
-}
-
-CAF_TEST(a node starts with a doubtful time and warns about it) {
-  cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "6M"}});
-  nodes.start_all_and_wait();
-  const std::string warning = "--history-max-age: '6M' is taken as minutes";
-  CAF_CHECK(nodes.log(1).contains(warning));
-  CAF_CHECK(nodes.run_cli(1, {"status"}).output.contains(warning));
 }

@@ -63,7 +63,27 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   CAF_REQUIRE(broken.has_value());
   CAF_CHECK_EQUAL(broken->status, 3);
   CAF_CHECK(nodes.log(1).contains("check failed"));
+  CAF_CHECK(nodes.log(1).contains("stack trace:"));
+  CAF_CHECK(nodes.log(1).contains("kahuna::txn::transaction_manager_core::"));
 }
+
+#ifndef KAHUNA_SANITIZED
+CAF_TEST(a crash prints a stack trace) {
+  for (const int signal : {SIGSEGV, SIGABRT}) {
+    cluster nodes(one_node());
+    nodes.start_all_and_wait();
+    ::kill(nodes.process_id(1), signal);
+    const auto ended = nodes.wait_for_end(1, timeout);
+    CAF_REQUIRE(ended.has_value());
+    CAF_CHECK_NOT_EQUAL(ended->status, 0);
+    const auto log = nodes.log(1);
+    const auto trace = log.find("stack trace:");
+    CAF_REQUIRE(trace != std::string::npos);
+    // The signal goes to the first thread.
+    CAF_CHECK(log.find("# main", trace) != std::string::npos);
+  }
+}
+#endif
 
 CAF_TEST(Ctrl Z suspends a shell only if another shell can resume it) {
   cluster nodes(one_node());

@@ -400,3 +400,18 @@ CAF_TEST(a new founder says in its first introduction that it waits for the othe
   CAF_REQUIRE(introduced.has_value());
   CAF_CHECK(kahuna::routing::is_waiting(introduced->known, kahuna::node_id{1}));
 }
+
+// Without its cache, the loader finds only the system's own C++ library, which is older than the compiler's.
+CAF_TEST(the programs start without help from the loader) {
+  for (const auto& program : {node_program(), cli_program()}) {
+    const auto ran = run({"/usr/bin/env", "-u", "LD_LIBRARY_PATH", "/usr/bin/ld.so", "--inhibit-cache", program, "--version"});
+    CAF_CHECK_EQUAL(ran.error, "");
+    CAF_CHECK_EQUAL(ran.status, 0);
+  }
+}
+
+CAF_TEST(a cluster with a log for each partition gets the default rules of history) {
+  cluster nodes({1, {"--logs", "own"}});
+  nodes.start_all_and_wait();
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return nodes.run_cli(1, {"cluster"}).output.contains("redis0:"); }));
+}

@@ -708,24 +708,6 @@ CAF_TEST(two users with the same client id are separate clients) {
   CAF_CHECK(std::holds_alternative<kv::commit_response>(answer_to(ann, 3, step)));
 }
 
-// Such a client could not read any answer.
-CAF_TEST(a node keeps running when it refuses a client of the first format level) {
-  secured_cluster all;
-  must(client::add_user(all.admin(), "ann"));
-  must(all.connect_as("ann").read_clock());
-  wire_client older(all.nodes.port(1), all.ours.folder() / "ann");
-  auto hello = client_hello(81);
-  hello.version_max = kahuna::format_level_first;
-  CAF_REQUIRE(older.say(frame_kind::hello, hello));
-  CAF_REQUIRE(older.say(frame_kind::cluster_request, messages::cluster_request{1, std::nullopt}));
-  CAF_REQUIRE(older.say(frame_kind::ping, messages::ping{7}));
-  std::optional<raw_frame> heard;
-  do heard = older.hear(timeout);
-  while (heard && heard->kind != frame_kind::pong);
-  CAF_CHECK(heard.has_value());
-  CAF_CHECK(all.nodes.is_running(1));
-}
-
 CAF_TEST(a map has the rules of history only for users who may observe) {
   secured_cluster all({.nodes = 1});
   const std::string prefix = "customers/acme/";

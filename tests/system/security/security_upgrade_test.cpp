@@ -33,9 +33,8 @@ void secure_in_three_steps(const std::string& released) {
   if (!released.empty())
     for (int node = 1; node <= 3; ++node) nodes.set_program(node, released + "/kahuna-node");
   nodes.start_all_and_wait();
-  // A stranger keeps her rights, so secured nodes name her. Some released programs have no users.
-  const bool has_stranger = released.empty();
-  if (has_stranger) CAF_CHECK_EQUAL(nodes.run_cli(1, {"-e", "user add eve", "-e", "grant admin to eve"}).status, 0);
+  // A stranger keeps her rights, so secured nodes name her.
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"-e", "user add eve", "-e", "grant admin to eve"}).status, 0);
   register_load open_load(nodes.endpoints(), {.clients = 4, .timeout = timeout, .key_prefix = "open-"});
   open_load.start();
   CAF_REQUIRE(open_load.wait_for_answers(200, timeout));
@@ -66,7 +65,7 @@ void secure_in_three_steps(const std::string& released) {
   for (int node = 1; node <= 3; ++node) {
     // Answered after the node has compared its users.
     CAF_CHECK_EQUAL(nodes.run_cli(node, {"--get", "open-0-0"}).status, 0);
-    CAF_CHECK_EQUAL(nodes.log(node).contains(named), has_stranger);
+    CAF_CHECK(nodes.log(node).contains(named));
   }
   const auto refused = run({cli_program(), "-c", nodes.endpoint(1), "--get", "open-0-0"});
   CAF_MESSAGE(refused.error);
@@ -118,14 +117,10 @@ void check_secured_mixture(int level) {
 
 CAF_TEST(an open cluster is secured in three steps under load) { secure_in_three_steps(""); }
 
-CAF_TEST(an open cluster of an older release is secured as it is upgraded) {
-  for (const int level : {1, 3})
-    if (const auto released = released_programs(level); !released.empty()) secure_in_three_steps(released);
+CAF_TEST(an open cluster of the previous release is secured as it is upgraded) {
+  if (const auto released = released_programs(last_released_level()); !released.empty()) secure_in_three_steps(released);
 }
 
 CAF_TEST(secured programs of the previous release and of today understand each other) {
   check_secured_mixture(last_released_level());
 }
-
-// The code for TLS records of format level 4 accepts less than others (messages/security/credentials.cpp).
-CAF_TEST(secured programs of an older release and of today understand each other) { check_secured_mixture(4); }

@@ -29,7 +29,7 @@ struct fixture {
 
   static std::vector<char> hello() {
     std::vector<char> frame;
-    messages::append_frame(frame, messages::frame_kind::ping, messages::ping{42}, format_level_first);
+    messages::append_frame(frame, messages::frame_kind::ping, messages::ping{42});
     return frame;
   }
   // As the handshaker does it.

@@ -521,7 +521,7 @@ CAF_TEST(a plain number that looks like seconds is remarked) {
   for (const auto* line : {"SET a 1 EX 3600", "extend a 3600", "eextend a 3600", "lock a ex 3600", "relock a 7 3600"})
     CAF_CHECK_EQUAL(remark_on(line), "-- the expiry 3600 has no unit, so it means 3600 ms; for seconds write 3600s\n");
   for (const std::string seconds : {"1800", "86400", "604800", "2592000", "31536000"}) CAF_CHECK_NOT_EQUAL(remark_on("set a 1 ex " + seconds), "");
-  for (const std::string clear : {"ex 3600s", "ex 3600ms", "px 3600", "ex 1500", "ex 30000", "ex 3600000", "ex 86400000", "cmp 3600"})
+  for (const std::string clear : {"ex 3600s", "ex 3600ms", "ex 1500", "ex 30000", "ex 3600000", "ex 86400000", "cmp 3600"})
     CAF_CHECK_EQUAL(remark_on("set a 1 " + clear), "");
 }
 

@@ -26,8 +26,8 @@ struct fixture {
                    "; ";
         });
   }
-  std::size_t due(format_level level = format_level_max, node_slot slot = 0) {
-    return changes.take_due(slot, level, now).size();
+  std::size_t due(node_slot slot = 0) {
+    return changes.take_due(slot, now).size();
   }
   void refuse(std::uint64_t token, errc code, node_slot slot = 0) { changes.reply_came(slot, token, error{code, "why"}, now); }
   void answer(std::uint64_t token) {
@@ -40,16 +40,6 @@ struct fixture {
 }  // namespace
 
 CAF_TEST_FIXTURE_SCOPE(changes_asked, fixture)
-
-CAF_TEST(rules of history are not sent to a node that would ignore them) {
-  std::uint64_t token = 0;
-  int refused = 0;
-  for (const auto& what :
-       {routing::set_history{{.rules = {{"a"}}}}, routing::set_history{{}, {"a"}}, routing::set_history{{7}}})
-    changes.add(messages::membership_request{++token, what}, now + 5s, [&](const auto& reply) { refused += reply ? 0 : 1; });
-  CAF_CHECK_EQUAL(due(routing::history_rule::level_min - 1), 1u);
-  CAF_CHECK_EQUAL(refused, 2);
-}
 
 CAF_TEST(a request is repeated until it is answered once) {
   ask(1);
@@ -103,7 +93,7 @@ CAF_TEST(a late request ends as a timeout only if it was sent) {
 CAF_TEST(without a leader a change fails as unavailable) {
   ask(1, 1s);
   for (node_slot i = 0; i < 4; ++i) {
-    CAF_CHECK_EQUAL(due(format_level_max, i % 2), 1u);
+    CAF_CHECK_EQUAL(due(i % 2), 1u);
     refuse(1, i == 3 ? errc::overloaded : errc::not_leader, i % 2);
     now += 20ms;
   }
@@ -121,7 +111,7 @@ CAF_TEST(the outcome is unknown if an attempt was not refused) {
     if (how == 0) changes.node_lost(0);
     if (how == 1) refuse(1, errc::leadership_lost);
     now += 250ms;
-    CAF_CHECK_EQUAL(due(format_level_max, 1), 1u);
+    CAF_CHECK_EQUAL(due(1), 1u);
     refuse(1, errc::not_leader, 1);
     now += 1s;
     changes.end_late(now);
@@ -193,20 +183,6 @@ CAF_TEST(a refused login fails unsent requests with the reason and sent ones as 
   changes.refuse_all({errc::unauthenticated, "user ann is disabled"});
   CAF_CHECK_EQUAL(heard, "1 timeout; 2 unauthenticated; ");
   CAF_CHECK(changes.is_empty());
-}
-
-CAF_TEST(an older node is not sent requests that it does not know) {
-  ask(1);
-  CAF_CHECK_EQUAL(due(2), 0u);
-  CAF_CHECK_EQUAL(heard, "1 unavailable; ");
-  changes.add(messages::membership_request{2, routing::remove_member{"n1"}}, now + 1s,
-              [&](const result<messages::access_reply>& reply) {
-                CAF_CHECK(reply);
-                heard += "2; ";
-              });
-  CAF_CHECK_EQUAL(due(2), 1u);
-  answer(2);
-  CAF_CHECK_EQUAL(heard, "1 unavailable; 2; ");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -119,7 +119,7 @@ struct client_core_fixture {
   static error fails(errc code) { return {code, "because"}; }
 
   routing::partition_map map;
-  format_level level = 1;  // of the nodes
+  format_level level = format_level_max;  // of the nodes
   instant now{std::chrono::seconds(1000)};
   std::unique_ptr<client::client_core> core;
   std::vector<std::pair<client::node_slot, std::string>> dialed;

@@ -330,7 +330,6 @@ CAF_TEST(of a refused write only the last attempt counts) {
 
 // Found by simulation: the client said that nothing was deleted, and its second attempt deleted a key.
 CAF_TEST(a late answer to the first attempt of an etcd write is ignored and that of a retry counts) {
-  level = format_level_max;
   open_all();
   const auto t = submit(kv::etcd_write_request{kv::etcd_method::delete_range, "x"});
   const auto sent = requests.back();
@@ -345,7 +344,6 @@ CAF_TEST(a late answer to the first attempt of an etcd write is ignored and that
 
 // Found by simulation: every backup failed while the times of two leaders were more than half a second apart.
 CAF_TEST(a moment that a node has told is awaited at a node whose clock is behind) {
-  level = format_level_max;
   open_all();
   const auto reply_last = [&](kv::operation_response response) {
     reply(requests.back().slot, requests.back().request.sequence, std::move(response));
@@ -465,31 +463,6 @@ CAF_TEST(what no node would take is refused here) {
   CAF_CHECK_EQUAL(answer(submit(set("", 1))), "invalid_argument");
   CAF_CHECK(requests.empty());
   CAF_CHECK_EQUAL(answer(submit(set("k", 1 << 20))), "none");
-}
-
-CAF_TEST(what a node of an older release would miss a part of is not sent to it) {
-  open_all();
-  const auto refused = submit(kv::delete_request{.key = "k", .if_revision = 3});
-  CAF_CHECK_EQUAL(answer(refused), "unavailable");
-  CAF_CHECK(std::get<error>(answers.at(refused)).message.find("upgrade all nodes") != std::string::npos);
-  CAF_CHECK_EQUAL(answer(submit(kv::add_request{.key = "k"})), "unavailable");
-  CAF_CHECK(requests.empty());
-  submit(kv::delete_request{.key = "k"});
-  CAF_CHECK_EQUAL(requests.size(), 1u);
-
-  // The nodes are upgraded one after the other. Those that know it are asked.
-  for (const node_slot slot : {0u, 1u, 2u}) {
-    lose(slot);
-    auto said = welcome_of(slot + 1);
-    said.version = 3;
-    core->node_opened(slot, said, now);
-    drain();
-    const auto added = submit(kv::add_request{.key = "k"});
-    CAF_CHECK_EQUAL(answer(added), "none");
-    CAF_CHECK(requests.back().slot <= slot);
-    reply(requests.back().slot, requests.back().request.sequence, kv::add_response{true, 0, {}, 1});
-    CAF_CHECK_EQUAL(answer(added), "answered");
-  }
 }
 
 CAF_TEST(a node of another cluster is not listened to) {

@@ -14,7 +14,6 @@ namespace {
 // The leader n1 is in the west, and the followers n2 and n3 are in the east.
 struct fixture : tests::client_core_fixture {
   fixture() {
-    map.level = map.noted_level = 7;
     for (auto& member : map.members) member.zone = member.id == node_id{1} ? "west" : "east";
   }
 
@@ -106,13 +105,6 @@ CAF_TEST(a read that a follower refuses goes to the leader at once) {
   CAF_CHECK_EQUAL(answer(read), "answered");
   submit(get("k"));
   CAF_CHECK_EQUAL(sent(), "2f 1 1 ");
-}
-
-CAF_TEST(no follower is asked below format level 7) {
-  map.level = map.noted_level = 6;
-  connect_in("east");
-  for (int i = 0; i < 10; ++i) submit(get("k"));
-  CAF_CHECK_EQUAL(sent(), "1 1 1 1 1 1 1 1 1 1 ");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

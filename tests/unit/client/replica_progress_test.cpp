@@ -73,8 +73,8 @@ CAF_TEST(a joining node counts with the replicas that it has) {
   c.map.placements[0].voters = c.map.placements[1].target = {n1, n2, n3, n4};
   c.hold(n4, 0, committed - 5);
   c.hold(n4, 1, 300);
-  // Only older nodes report the wait, and other troubles say nothing of replicas.
-  for (const auto& troubles : {std::vector<std::string>{}, {planned_wait}, {"the clock of this machine is 2s ahead"}}) {
+  // Other troubles say nothing of replicas.
+  for (const auto& troubles : {std::vector<std::string>{}, {"the clock of this machine is 2s ahead"}}) {
     c.complain(n4, troubles);
     const auto overview = c.look();
     CAF_CHECK_EQUAL(overview.failures_survived, 1u);
@@ -159,17 +159,15 @@ CAF_TEST(a partition lacks its quorum only if too few voters could elect a leade
   CAF_CHECK(c.look().partitions[1].lacks_quorum);
 }
 
-CAF_TEST(each trouble has a kind and older nodes report none) {
+CAF_TEST(each trouble has a kind) {
   growing c;
   c.map.drained = {{n2, 1}, {n3, 1}};
   c.complain(n2, {"the disk is full"});
   c.complain(n3, {"the disk is full"});
   c.replies[n2].conditions[0].trouble_kinds = {"disk"};
-  c.replies[n3].conditions[0].level = 8;
   const auto members = c.look().members;
   CAF_CHECK((members[1].trouble_kinds == std::vector<std::string>{"disk", "drain"}));
   CAF_CHECK((members[2].trouble_kinds == std::vector<std::string>{"", "drain"}));
-  CAF_CHECK(members[1].common_options && !members[2].common_options);
 }
 
 CAF_TEST(a late node counts only with the replicas that follow and lack nothing) {

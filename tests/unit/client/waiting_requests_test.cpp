@@ -16,7 +16,7 @@ struct waiting_fixture : fixture {
   waiting_fixture() {
     for (std::uint32_t node = 1; node <= 3; ++node) {
       auto said = welcome_of(node);
-      said.version = kv::format_level_of_coordination;
+      said.version = format_level_max;
       core->node_opened(node - 1, said, now);
       drain();
     }

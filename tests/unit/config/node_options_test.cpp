@@ -108,23 +108,23 @@ CAF_TEST(the command line wins then the environment then the file) {
   CAF_CHECK_EQUAL(options.node_id, "from-file");
 }
 
-CAF_TEST(a doubtful time that a released node took draws a warning) {
-  for (const auto& [time, ms] : {std::pair{"6M", 360'000u}, {"604800", 604'800u}}) {
-    const auto options = options_of({"--history-max-age", time});
-    CAF_CHECK_EQUAL(options.history_max_age_ms, ms);
-    CAF_REQUIRE_EQUAL(options.doubtful_units.size(), 1u);
-    CAF_CHECK(options.doubtful_units.front().starts_with("--history-max-age: '" + std::string(time) + "' is "));
+CAF_TEST(a doubtful time is refused) {
+  for (const auto& [time, advice] : {std::pair{"6M", "min"}, {"604800", "604800s"}}) {
+    const auto refused = load({"--history-max-age", time});
+    CAF_REQUIRE(!refused.has_value());
+    CAF_CHECK(refused.error().message.starts_with("--history-max-age: '" + std::string(time) + "' is "));
+    CAF_CHECK(refused.error().message.contains(advice));
   }
-  CAF_CHECK(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).doubtful_units.empty());
+  CAF_CHECK_EQUAL(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).history_max_age_ms, 604'800'000u);
 }
 
-CAF_TEST(a tiny memory for ephemeral keys needs a unit or draws a warning) {
+CAF_TEST(a tiny memory for ephemeral keys needs a unit) {
   for (const auto& [name, size] : {std::pair{"--ephemeral-max-bytes", "256"}, {"--ephemeral-shares", "a/=1MiB,b/=256"}}) {
-    const auto doubts = options_of({name, size}).doubtful_units;
-    CAF_REQUIRE_EQUAL(doubts.size(), 1u);
-    CAF_CHECK(doubts.front().starts_with(name) && doubts.front().find("write 256MiB") != std::string::npos);
+    const auto refused = load({name, size});
+    CAF_REQUIRE(!refused.has_value());
+    CAF_CHECK(refused.error().message.starts_with(name) && refused.error().message.contains("write 256MiB"));
   }
-  CAF_CHECK(options_of({"--ephemeral-max-bytes", "268435456", "--ephemeral-shares", "a/=1KiB"}).doubtful_units.empty());
+  CAF_CHECK_EQUAL(options_of({"--ephemeral-max-bytes", "268435456", "--ephemeral-shares", "a/=1KiB"}).ephemeral_shares.size(), 1u);
 }
 
 CAF_TEST(numbers are whole and within their range) {

@@ -1,6 +1,8 @@
 #define CAF_SUITE codec
 #include "caf/test/unit_test.hpp"
 
+#include <boost/algorithm/hex.hpp>
+
 #include <limits>
 
 #include "core/base/prng.hpp"
@@ -20,14 +22,22 @@ using fuzz::transaction_responses;
 
 namespace {
 
-std::string hex(const std::string& bytes) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  for (const char c : bytes) {
-    out += digits[static_cast<unsigned char>(c) >> 4];
-    out += digits[static_cast<unsigned char>(c) & 15];
-  }
-  return out;
+std::string hex(const std::string& bytes) { return boost::algorithm::hex_lower(bytes); }
+
+// Checks the bytes in which an earlier release has stored `expected`.
+template <class T>
+void check_stored(const T& expected, const std::string& stored) {
+  const auto read = decode<T>(boost::algorithm::unhex(stored));
+  CAF_REQUIRE(read.has_value());
+  CAF_CHECK_EQUAL(hex(encode(*read)), hex(encode(expected)));
+}
+
+// Checks the class version, and the bytes of the last fields.
+template <class T>
+void check_grown(const T& grown, const std::string& version, const std::string& last) {
+  const auto bytes = hex(encode(grown));
+  CAF_CHECK_EQUAL(bytes.substr(0, 2) + ' ' + bytes.substr(bytes.size() - last.size()), version + ' ' + last);
+  CAF_CHECK_EQUAL(hex(encode(decode<T>(encode(grown)).value())), bytes);
 }
 
 kv::write_batch sample_batch() {
@@ -308,7 +318,7 @@ CAF_TEST(the bytes of each record are what they were) {
   CAF_CHECK_EQUAL(hex(encode(raft::hard_state{term_id{5}, node_id{2}})), "000502");
   CAF_CHECK_EQUAL(hex(encode(raft::log_entry{term_id{300}, log_index{9}, raft::entry_kind::command, "ab"})),
                   "00ac020901026162");
-  CAF_CHECK_EQUAL(hex(encode(sample_batch(), 1)),
+  check_stored(sample_batch(),
                   "00e807020001"
                   "6b"
                   "000600e707e80788270576616c7565"
@@ -335,76 +345,54 @@ CAF_TEST(the bytes of each record are what they were) {
                   "e8070201ac02"
                   "010084070702");
   CAF_CHECK_EQUAL(hex(encode(ping{300})), "00ac02");
-  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}}, 5)), "00ac020105");
-  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, true}, 6)), "01ac02010501");
-  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, false, true}, 8)), "02ac0201050001");
+  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, false, true})), "02ac0201050001");
   cluster_reply reported;
   reported.report = node_report{{1, 2, 3, 4, 5}, {6, 7, {{6, {8, 9, 10, 20}, 11, 12}}}, {{13, 14, {15, 16, 17, 21}, {18}}}};
-  CAF_CHECK_EQUAL(hex(encode(reported, 7)), hex(encode(cluster_reply{}, 7)));
-  CAF_CHECK_EQUAL(hex(encode(reported, 8)), "04" + hex(encode(reported, 7)).substr(2) +
-                                                "0100" "000102030405" "0006070100060008090a140b0c" "01000d0e000f1011150112");
+  check_grown(reported, "04", "0100" "000102030405" "0006070100060008090a140b0c" "01000d0e000f1011150112");
   CAF_CHECK_EQUAL(hex(encode(transfer_leader{partition_id{5}, node_id{2}})), "000502");
-  CAF_CHECK_EQUAL(hex(encode(sample_cluster_reply(), 1)),
-                  "0009"
-                  "02"
-                  "020203"
-                  "0100010403"
-                  "01"
-                  "00010204ac02ab02"
-                  "066e6f64652032");
   hello of_level_1;
-  of_level_1.version_max = 1;
+  of_level_1.version_min = of_level_1.version_max = 1;
   CAF_CHECK_EQUAL(hex(encode(of_level_1)), "01cb82a1f20401010100000000000000");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::replace_member{"n2", "n4", "h:4"}})), "00090200026e32026e3403683a34");
   CAF_CHECK_EQUAL(hex(encode(group_order{partition_id{5}, 300, {node_id{1}, node_id{3}}})), "0005ac02020103");
   CAF_CHECK_EQUAL(hex(encode(group_report{partition_id{5}, 300, {node_id{1}}, true, "x"})), "0005ac02010101" "0178");
-  CAF_CHECK_EQUAL(hex(encode(map_news{2, changed_map(), 7}, 1)),
-                  "0102"
-                  "0101" "09" "02" "02"
-                  "02" "0101026e3103683a31" "00" "0100" "0102026e3203683a32" "027a31" "0203"
-                  "02" "03"
-                  "02" "00020102" "00" "00010101" "02"
-                  "01" "0007026e37"
-                  "07");
   const std::string map_of_level_1 = "09" "02" "02"
                                      "02" "0101026e3103683a31" "00" "0100" "0102026e3203683a32" "027a31" "0203"
                                      "02" "03"
                                      "02" "00020102" "00" "00010101" "02"
                                      "01" "0007026e37";
-  CAF_CHECK_EQUAL(hex(encode(map_with_history(), 2)), "02" + map_of_level_1 + "0303");
-  CAF_CHECK_EQUAL(hex(encode(map_with_history(), 3)), "03" + map_of_level_1 + "0303" "00" "0105" "018090fbd309");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_history{{5, std::nullopt}}}, 3)), "0009" "05" "00" "00" "0105" "00");
-  const kv::client_window window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}, 5}}};
-  CAF_CHECK_EQUAL(hex(encode(window, 1)),
-                  "0007030901000401"
-                  "0208");
-  CAF_CHECK_EQUAL(hex(encode(window, 3)),
-                  "0007030901010401"
-                  "0208"
-                  "010a");
-  const auto step_of = [](const kv::transaction_step& step, format_level level = 1) { return hex(encode(step, level)); };
-  CAF_CHECK_EQUAL(step_of(kv::delete_request{.key = "l", .if_revision = 3}, 3), "0301016c00000106");
-  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .expires = std::chrono::milliseconds(300), .if_value = "v"}, 3), "0401016c00d80401017600");
-  CAF_CHECK_EQUAL(step_of(kv::add_request{.key = "l", .amount = -5, .max = 100}, 3), "0b00016c000901c801");
+  CAF_CHECK_EQUAL(hex(encode(changed_map(), format_level_first)), "01" + map_of_level_1);
+  auto of_level_2 = map_with_history();
+  of_level_2.history = {};
+  check_stored(of_level_2, "02" + map_of_level_1 + "0303");
+  const auto map_of_level_3 = map_of_level_1 + "0303" "00" "0105" "018090fbd309";
+  check_stored(map_with_history(), "03" + map_of_level_3);
+  check_stored(map_with_leaders(), "04" + map_of_level_3 + "00" "02" "01" "01" "0002ac02" "00");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_history{{5, std::nullopt}}})), "0009" "05" "01" "01" "0105" "00" "00" "00");
+  check_stored(kv::client_window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}}}}, "0007030901000401" "0208");
+  check_stored(kv::client_window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}, 5}}}, "0007030901010401" "0208" "010a");
+  const auto step_of = [](const kv::transaction_step& step) { return hex(encode(step)); };
+  CAF_CHECK_EQUAL(step_of(kv::delete_request{.key = "l", .if_revision = 3}), "0301016c00000106");
+  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .expires = std::chrono::milliseconds(300), .if_value = "v"}), "0401016c00d80401017600");
+  CAF_CHECK_EQUAL(step_of(kv::add_request{.key = "l", .amount = -5, .max = 100}), "0b01016c000901c80100");
   CAF_CHECK_EQUAL(step_of(kv::several_step{{kv::get_request{.key = "k"}, kv::wanted_lock{.key = "l"}}}), "0900020100016b000000050000016c02");
-  CAF_CHECK_EQUAL(step_of(kv::write_and_commit_step{{kv::set_request{.key = "k", .value = "v"}, kv::delete_request{.key = "l"}}}), "0a00020000016b01760000000000000100016c00");
+  CAF_CHECK_EQUAL(step_of(kv::write_and_commit_step{{kv::set_request{.key = "k", .value = "v"}, kv::delete_request{.key = "l"}}}),
+                  "0a0002" "0001016b0176000000000000" "00" "0101016c000000");
   const auto response_of = [](const kv::operation_response& response) { return hex(encode(response)); };
   CAF_CHECK_EQUAL(response_of(kv::several_response{{kv::set_response{true, 4, timestamp{9}}, kv::lock_response{}}}), "0c000200000108090500");
   CAF_CHECK_EQUAL(response_of(kv::commit_refusal{1, kv::extend_response{}}), "0d00010400000100");
   CAF_CHECK_EQUAL(response_of(kv::add_response{true, 4, timestamp{9}, -300}), "0e00010809d704");
 }
 
-CAF_TEST(digests and receipts are written from format level 6 on) {
+CAF_TEST(the bytes of digests and receipts are what they were) {
   const kv::write_result result{4, true, kv::no_revision, timestamp{9}, std::nullopt, 300, "r"};
-  CAF_CHECK_EQUAL(hex(encode(result, 5)), "010401010900");
-  CAF_CHECK_EQUAL(hex(encode(result, 6)), "020401010900ac020172");
+  check_stored(kv::write_result{4, true, kv::no_revision, timestamp{9}}, "010401010900");
+  CAF_CHECK_EQUAL(hex(encode(result)), "020401010900ac020172");
   const kv::commit_response committed{timestamp{9}, "r"};
-  CAF_CHECK_EQUAL(hex(encode(committed, 5)), "0009");
-  CAF_CHECK_EQUAL(hex(encode(committed, 6)), "01090172");
+  CAF_CHECK_EQUAL(hex(encode(committed)), "01090172");
   const kv::transaction_status status{kv::transaction_state::committed, timestamp{9}, {}, true, false, "r"};
-  CAF_CHECK_EQUAL(hex(encode(status, 5)), "010109000100");
-  CAF_CHECK_EQUAL(hex(encode(status, 6)), "0201090001000172");
-  CAF_CHECK_EQUAL(hex(encode(kv::transaction_step{kv::commit_with_receipt{"r"}}, 6)), "0d000172");
+  CAF_CHECK_EQUAL(hex(encode(status)), "030109000100017200");
+  CAF_CHECK_EQUAL(hex(encode(kv::transaction_step{kv::commit_with_receipt{"r"}})), "0d000172");
 }
 
 CAF_TEST(the bytes of logins and rights are what they were) {
@@ -421,24 +409,20 @@ CAF_TEST(the bytes of logins and rights are what they were) {
                              "01" "0003776562" "0100030000"
                              "01" "0003626f62ac02"
                              "07" "016b";
-  CAF_CHECK_EQUAL(hex(encode(sample_record(), 5)), record);
+  check_stored(sample_record(), record);
   // From level 6 on, a user has the version 1, and ends with its two limits.
-  CAF_CHECK_EQUAL(hex(encode(sample_record(), 6)), record.substr(0, 6) + "01" + record.substr(8, 42) + "000000" + record.substr(50));
+  check_stored(sample_record(), record.substr(0, 6) + "01" + record.substr(8, 42) + "000000" + record.substr(50));
   // From level 8 on, it has the version 2, and ends with its old secret and that secret's time.
-  CAF_CHECK_EQUAL(hex(encode(sample_record(), 8)), record.substr(0, 6) + "02" + record.substr(8, 42) + "0000000000" + record.substr(50));
+  CAF_CHECK_EQUAL(hex(encode(sample_record())), record.substr(0, 6) + "02" + record.substr(8, 42) + "0000000000" + record.substr(50));
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::add_secret{"ann", sample_verifier}})), "0009" "0f" "0003616e6e" "0001730f016b016c");
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::revoke_secret{"ann", true}})), "0009" "10" "0003616e6e" "01");
-  CAF_CHECK_EQUAL(hex(encode(access_news{3, sample_record()}, 5)), "0003" "01" + record);
-  CAF_CHECK_EQUAL(hex(encode(access_reply{9, std::nullopt, sample_record(), {"n3"}}, 5)), "0009" "00" + record + "01026e33");
-  // From level 9 on, both have the version 1, and end with the uses of secrets.
+  // News and replies end with the uses of secrets.
   const access::secret_uses uses{5, 3, {{"ann", 1, 2}}};
   const access_news news{3, std::nullopt, uses};
   const access_reply reply{9, std::nullopt, {}, {}, access::use_report{uses, 7, {"n3"}}};
   const std::string used = "000503" "01" "0003616e6e0102", no_users = "00000000000000";
-  CAF_CHECK_EQUAL(hex(encode(news, 8)), "0003" "00");
-  CAF_CHECK_EQUAL(hex(encode(news, 9)), "0103" "00" "01" + used);
-  CAF_CHECK_EQUAL(hex(encode(reply, 8)), "0009" "00" + no_users + "00");
-  CAF_CHECK_EQUAL(hex(encode(reply, 9)), "0109" "00" + no_users + "00" "01" "00" + used + "07" "01026e33");
+  CAF_CHECK_EQUAL(hex(encode(news)), "0103" "00" "01" + used);
+  CAF_CHECK_EQUAL(hex(encode(reply)), "0109" "00" + no_users + "00" "01" "00" + used + "07" "01026e33");
 }
 
 CAF_TEST(the bytes of changes and sessions and locks are what they were) {
@@ -468,20 +452,19 @@ CAF_TEST(the bytes of changes and sessions and locks are what they were) {
       "1700",
   };
   const auto check = [](const auto& samples, const std::vector<std::string>& expected) {
-    // Samples of later levels follow.
+    // These are the bytes of format level 4, and samples of later levels follow.
     CAF_REQUIRE_GREATER_OR_EQUAL(samples.size(), expected.size());
-    for (std::size_t i = 0; i < expected.size(); ++i) CAF_CHECK_EQUAL(hex(encode(samples[i], 4)), expected[i]);
+    for (std::size_t i = 0; i < expected.size(); ++i) check_stored(samples[i], expected[i]);
   };
   check(coordination_operations(), requests);
   check(coordination_responses(), responses);
   const std::string without = "e807000000000000000000";
   const std::string sessions = "01" "00" "01" "004d904eac02882790030401" "06" "01" "004d016bac02" "01" "4e";
-  CAF_CHECK_EQUAL(hex(encode(batch_with_sessions(), 3)), "00" + without);
-  CAF_CHECK_EQUAL(hex(encode(batch_with_sessions(), 4)), "01" + without + sessions);
+  check_stored(kv::write_batch{.stamp = timestamp{1000}}, "00" + without);
+  check_stored(batch_with_sessions(), "01" + without + sessions);
   auto after_outage = batch_with_sessions();
   after_outage.unserved_ms = 300;
-  CAF_CHECK_EQUAL(hex(encode(after_outage, 6)), "01" + without + sessions);
-  CAF_CHECK_EQUAL(hex(encode(after_outage, 7)), "02" + without + sessions + "ac02");
+  check_stored(after_outage, "02" + without + sessions + "ac02");
 }
 
 CAF_TEST(the bytes by which a member acts for a user are what they were) {
@@ -493,172 +476,117 @@ CAF_TEST(the bytes of questions about leaderships are what they were) {
   CAF_CHECK_EQUAL(hex(encode(leadership_answer{300, {partition_id{5}}})), "00" "ac02" "01" "05");
 }
 
-// What tests/golden has of older levels, and the new fields after it.
-CAF_TEST(ranges and remarks and locks of buckets are written from format level 7 on) {
-  const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
-    const auto found = hex(encode(grown, 7));
-    const auto expected = version + hex(encode(grown, 6)).substr(2) + more;
-    CAF_CHECK_EQUAL(found, expected);
-  };
-  check(kv::get_by_bucket_request{.bucket = "b", .before = "k", .is_reversed = true}, "02", "016b01");
-  check(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "02", "016b01");
-  check(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
-  check(routing::leader_setting{.zone = "z"}, "01", "017a");
-  check(sample_condition(), "03", "00" "ac02" "05" "01" "00020901");
-  check(kv::participant_read{.key = "b/", .is_bucket = true}, "01", "01");
-  check(kv::read_answer{{}, 5, kv::lock_demand::exclusive, true}, "01", "01");
-  const auto level_of_step = [](kv::transaction_step step) { return kv::level_of(kv::transaction_request{{}, 1, 0, std::move(step)}); };
-  CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b"}), 1);
-  CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b", .is_reversed = true}), 7);
-  CAF_CHECK_EQUAL(level_of_step(kv::require_request{}), 4);
-  CAF_CHECK_EQUAL(level_of_step(kv::redis_step{}), 7);
-  CAF_CHECK_EQUAL(level_of_step(kv::run_and_commit_step{{kv::require_request{}}}), 7);
+CAF_TEST(the bytes of ranges and remarks and locks of buckets are what they were) {
+  check_grown(kv::get_by_bucket_request{.bucket = "b", .before = "k", .is_reversed = true}, "03", "016b01" "00");
+  check_grown(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "03", "016b01" "00");
+  check_grown(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
+  check_grown(routing::leader_setting{.zone = "z"}, "01", "017a");
 }
 
-CAF_TEST(queued reservations and the age of promises are written from format level 8 on) {
+CAF_TEST(the bytes of queued reservations and of the age of promises are what they were) {
   const kv::participant_reserve reserve{.reads = {{.key = "k", .lock = kv::lock_demand::shared}}, .mode = kv::reserve_mode::confirmed};
-  CAF_CHECK_EQUAL(hex(encode(reserve, 8)), "01" "00" "01" "0100016b010000" "02" "01");
-  CAF_CHECK_EQUAL(hex(encode(kv::participant_stop_waiting{true}, 8)), "01" "01");
-  CAF_CHECK_EQUAL(hex(encode(kv::participant_stop_waiting{}, 7)), "00");
-  CAF_CHECK_EQUAL(kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, reserve}), 8);
+  CAF_CHECK_EQUAL(hex(encode(kv::participant_stop_waiting{true})), "01" "01");
   check_round_trip(reserve);
   const kv::vote verdict{.is_yes = true, .why = {}, .prepared = {}, .found = {{std::nullopt, 9, kv::lock_demand::exclusive, true}}};
-  CAF_CHECK_EQUAL(hex(encode(verdict, 8)), "03" + hex(encode(verdict, 7)).substr(2) + "01" "0100090201");
+  check_grown(verdict, "03", "01" "020009020100");
   check_round_trip(verdict);
   replica_report report;
   report.promise_age_ms = 300;
   report.promise_anchor = partition_id{7};
-  CAF_CHECK_EQUAL(hex(encode(report, 8)), "03" + hex(encode(report, 7)).substr(2) + "ac0207");
   report.received_snapshot_bytes = 5;
   report.long_committed = log_index{6};
   report.index_built_percent = 7;
-  CAF_CHECK_EQUAL(hex(encode(report, 9)), "04" + hex(encode(report, 8)).substr(2) + "0506" "0107");
+  check_grown(report, "04", "ac0207" "0506" "0107");
   check_round_trip(report);
 }
 
-CAF_TEST(reads without values and tried locks are written from format level 9 on) {
+CAF_TEST(the bytes of reads without values and of tried locks are what they were) {
   const kv::participant_reserve reserve{.reads = {{.key = "k", .value_bytes_max = 5}}, .mode = kv::reserve_mode::tried};
-  CAF_CHECK_EQUAL(hex(encode(reserve, 9)), "01" "00" "01" "0200016b00000005" "03" "01");
-  CAF_CHECK_EQUAL(hex(encode(reserve.reads[0], 8)), "0100016b000000");
-  CAF_CHECK_EQUAL(kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, reserve}), 9);
+  CAF_CHECK_EQUAL(hex(encode(reserve)), "01" "00" "01" "0200016b00000005" "03" "01");
   check_round_trip(reserve);
   const kv::read_answer found{std::nullopt, 9, kv::lock_demand::exclusive, true, 7};
-  CAF_CHECK_EQUAL(hex(encode(found, 9)), "020009020107");
+  CAF_CHECK_EQUAL(hex(encode(found)), "020009020107");
   check_round_trip(found);
 }
 
-CAF_TEST(held keys and last revisions are written from format level 9 on) {
+CAF_TEST(the bytes of held keys and last revisions are what they were) {
   const kv::exists_request exists{.key = "k", .as_of = timestamp{7}, .with_last_revision = true, .held = key_range{"a", "b"}};
-  CAF_CHECK_EQUAL(hex(encode(exists, 8)), "00" "016b" "00" "07");
-  CAF_CHECK_EQUAL(hex(encode(exists, 9)), "02" "016b" "00" "07" "01" "01" "00" "0161" "0162");
+  CAF_CHECK_EQUAL(hex(encode(exists)), "02" "016b" "00" "07" "01" "01" "00" "0161" "0162");
   check_round_trip(exists);
   const kv::read_clock_request clock{partition_id{5}, std::nullopt};
-  CAF_CHECK_EQUAL(hex(encode(clock, 8)), "00" "05");
-  CAF_CHECK_EQUAL(hex(encode(clock, 9)), "01" "05" "00");
+  CAF_CHECK_EQUAL(hex(encode(clock)), "01" "05" "00");
   check_round_trip(clock);
-  // Older clients hold the history of all keys.
-  CAF_CHECK(decode<kv::exists_request>(encode(exists, 8))->held == key_range{});
-  CAF_CHECK(decode<kv::read_clock_request>(encode(clock, 8))->held == key_range{});
 }
 
-CAF_TEST(reservations and reads at followers are written from format level 7 on) {
-  const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
-    CAF_CHECK_EQUAL(hex(encode(grown, 7)), version + hex(encode(grown, 6)).substr(2) + more);
-    check_round_trip(grown);
-  };
+CAF_TEST(the bytes of reservations and of reads at followers are what they were) {
   const kv::version v{3, false, timestamp{8}, timestamp{9}, 0, "v"};
   const std::string version_bytes = "01" "0600080900" "0176" "00";
   const std::vector<kv::intended_write> writes{{kv::durability::persistent, "k", v}};
   const auto writes_bytes = "01" "0100016b" + version_bytes + "0000";
-  check(kv::participant_commit{{}, {}, timestamp{9}, 0, {partition_id{1}}, writes}, "01", writes_bytes);
-  check(kv::participant_resolve{timestamp{9}, writes}, "01", writes_bytes);
-  check(kv::transaction_record{{}, term_id{6}, timestamp{9}, {partition_id{1}}, writes}, "01", writes_bytes);
-  check(kv::transaction_status{kv::transaction_state::committed, timestamp{9}, {}, false, false, {}, writes}, "03", writes_bytes);
-  check(kv::vote{true, {}, timestamp{9}, 0, false, {std::nullopt, v}}, "02", "02" "00" "01" + version_bytes);
+  check_grown(kv::participant_commit{{}, {}, timestamp{9}, 0, {partition_id{1}}, writes}, "01", writes_bytes);
+  check_grown(kv::participant_resolve{timestamp{9}, writes}, "01", writes_bytes);
+  check_grown(kv::transaction_record{{}, term_id{6}, timestamp{9}, {partition_id{1}}, writes}, "01", writes_bytes);
+  check_grown(kv::transaction_status{kv::transaction_state::committed, timestamp{9}, {}, false, false, {}, writes}, "03", writes_bytes);
+  check_grown(kv::vote{true, {}, timestamp{9}, 0, false, {std::nullopt, v}}, "03", "02" "00" "01" + version_bytes + "00");
   auto promise = sample_batch().transactions.prepared.front();
   promise.is_reservation = true;
-  check(promise, "01", "01");
+  check_grown(promise, "01", "01");
   auto read = sample_requests().requests[1];
   read.is_for_follower = true;
-  check(read, "02", "01");
+  check_grown(read, "02", "01");
 
-  const kv::participant_body reserve = kv::participant_reserve{{{.key = "k"}}};
   const kv::participant_body question = kv::read_point_request{node_id{2}, partition_id{1}, term_id{300}};
   const kv::participant_response point = kv::read_point{log_index{300}, timestamp{9}, 4, 5, term_id{3}, log_index{7}};
-  CAF_CHECK_EQUAL(hex(encode(reserve, 7)), "0a00" "01" "0000016b02");
-  CAF_CHECK_EQUAL(hex(encode(question, 7)), "0b00" "0201ac02");
-  CAF_CHECK_EQUAL(hex(encode(point, 7)), "0400" "ac020904050307");
-  const auto level_of_body = [](kv::participant_body body) { return kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, std::move(body)}); };
-  CAF_CHECK_EQUAL(level_of_body(reserve), 7);
-  CAF_CHECK_EQUAL(level_of_body(question), 7);
-  CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}, writes}), 7);
-  CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}}), 1);
+  CAF_CHECK_EQUAL(hex(encode(question)), "0b00" "0201ac02");
+  CAF_CHECK_EQUAL(hex(encode(point)), "0400" "ac020904050307");
 }
 
-CAF_TEST(horizons and options of history and unreached members are written from format level 9 on) {
+CAF_TEST(the bytes of horizons and options of history and unreached members are what they were) {
   auto condition = sample_condition();
   condition.horizons = {{"p", 300, 1, 2, 3, 4, 5, 6}};
   condition.history_options = {7, 8};
   condition.unreached = {node_id{3}};
   condition.trouble_kinds = {"k"};
   condition.common_options = {"o"};
-  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800" "0103" "01016b" "01016f");
+  check_grown(condition, "05", "01" "000170ac02010203040506" "010107010800" "0103" "01016b" "01016f");
   check_round_trip(condition);
 }
 
 CAF_TEST(grown classes end in what is new) {
-  const auto condition = sample_condition();
-  CAF_CHECK_EQUAL(hex(encode(condition, 3)), "01" + hex(encode(condition, 2)).substr(2) + "03ac02");
-  const forwarded_request forwarded{2, 3, true, sample_requests().requests[0], 300};
-  CAF_CHECK_EQUAL(hex(encode(forwarded, 2)), hex(encode(forwarded, 1)));
-  CAF_CHECK_EQUAL(hex(encode(forwarded, 3)), "01" + hex(encode(forwarded, 1)).substr(2) + "ac02");
+  check_grown(forwarded_request{2, 3, true, sample_requests().requests[0], 300}, "01", "ac02");
   const std::vector<routing::acquaintance> known{{node_id{2}, 3}, {node_id{5}, 300, true, true}};
   const std::string known_bytes = "02" "0002030000" "0005ac020101";
   const welcome said{5, node_id{2}, 3, timestamp{4}, map_with_history(), 5, 6, known};
-  auto said_bytes = "01" + hex(encode(said, 4)).substr(2) + known_bytes;
-  const auto older_map = hex(encode(said.map, 4));
-  said_bytes.replace(said_bytes.find(older_map), older_map.size(), hex(encode(said.map, 5)));
-  CAF_CHECK_EQUAL(hex(encode(said, 5)), said_bytes);
-  CAF_CHECK_EQUAL(hex(encode(map_with_leaders(), 5)), "04" + older_map.substr(2) + "00" "02" "01" "01" "0002ac02" "00");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leaders{routing::leader_choice::gather}}, 5)), "0009" "06" "00" "02");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::drain_member{"n2"}}, 5)), "0009" "07" "00" "026e32");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_replication_factor{5}}, 6)), "0009" "08" "00" "05");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::change_move{{}, {"h:1", true}}}, 7)), "0009" "09" "00" "000000000000" "00" "03683a31" "01" "000000");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leader_zone{"z"}}, 7)), "0009" "0a" "00" "017a");
-  CAF_CHECK_EQUAL(hex(encode(relayed_order{node_id{2}, merge_files{}, "a", true}, 7)), "00" "02" "0200" "0161" "01");
-  CAF_CHECK_EQUAL(hex(encode(introduction{known}, 5)), "00" + known_bytes);
-  const auto check_of_level_5 = [](const auto& grown, const std::string& added) {
-    CAF_CHECK_EQUAL(hex(encode(grown, 4)), hex(encode(grown, 1)));
-    CAF_CHECK_EQUAL(hex(encode(grown, 5)), "01" + hex(encode(grown, 1)).substr(2) + added);
-    check_round_trip(grown);
-  };
-  check_of_level_5(routing::join_cluster{"n4", 4870, 300, true, node_id{300}}, "ac02");
-  check_of_level_5(kv::observed_key{kv::durability::persistent, "l", true, 3, false, timestamp{9}, true, timestamp{300}}, "ac02");
+  check_grown(said, "01", known_bytes);
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leaders{routing::leader_choice::gather}})), "0009" "06" "00" "02");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::drain_member{"n2"}})), "0009" "07" "00" "026e32");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_replication_factor{5}})), "0009" "08" "00" "05");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::change_move{{}, {"h:1", true}}})), "0009" "09" "00" "000000000000" "00" "03683a31" "01" "000000");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leader_zone{"z"}})), "0009" "0a" "00" "017a");
+  CAF_CHECK_EQUAL(hex(encode(relayed_order{node_id{2}, merge_files{}, "a", true})), "00" "02" "0200" "0161" "01");
+  CAF_CHECK_EQUAL(hex(encode(introduction{known})), "00" + known_bytes);
+  check_grown(routing::join_cluster{"n4", 4870, 300, true, node_id{300}}, "01", "ac02");
+  check_grown(kv::observed_key{kv::durability::persistent, "l", true, 3, false, timestamp{9}, true, timestamp{300}}, "01", "ac02");
   const kv::version of_session{3, false, timestamp{9}, timestamp{9}, 0, "6", true};
-  check_of_level_5(of_session, "01");
-  check_of_level_5(kv::listed_key{"k", "6", 3, 0, timestamp{9}, true}, "01");
+  check_grown(of_session, "01", "01");
+  check_grown(kv::listed_key{"k", "6", 3, 0, timestamp{9}, true}, "02", "01" "00");
   // It holds a class that has grown, too.
   const kv::intended_write written{kv::durability::persistent, "k", of_session, false, true};
-  CAF_CHECK_EQUAL(hex(encode(written, 4)), hex(encode(written, 1)));
-  CAF_CHECK_EQUAL(hex(encode(written, 5)), "01" "00" "016b" + hex(encode(of_session, 5)) + "00" "01");
+  CAF_CHECK_EQUAL(hex(encode(written)), "01" "00" "016b" + hex(encode(of_session)) + "00" "01");
   check_round_trip(written);
   // A duration travels as the number of milliseconds.
-  const kv::set_request with_duration{.key = "k", .value = "v", .expires = std::chrono::seconds(60)};
-  CAF_CHECK_EQUAL(hex(encode(with_duration)), hex(encode(kv::set_request{.key = "k", .value = "v", .expires = std::chrono::milliseconds(60'000)})));
-  CAF_CHECK(decode<kv::set_request>(encode(with_duration)).value() == (kv::set_request{.key = "k", .value = "v", .expires = std::chrono::milliseconds(60'000)}));
-  CAF_CHECK_EQUAL(hex(encode(kv::extend_request{.key = "k", .expires = std::chrono::minutes(1)})), hex(encode(kv::extend_request{.key = "k", .expires = std::chrono::milliseconds(60'000)})));
+  check_grown(kv::set_request{.key = "k", .value = "v", .expires = std::chrono::seconds(60)}, "01", "c0a907" "00");
   const auto asked = sample_requests().requests[1];
-  check_of_level_5(asked, "00");
+  check_grown(asked, "02", "00" "00");
   auto passed_on = asked;
   passed_on.origin = request_origin{300, 5, 4, 2};
-  check_of_level_5(passed_on, "01" "00" "ac02" "05" "04" "02");
+  check_grown(passed_on, "02", "01" "00" "ac02" "05" "04" "02" "00");
   auto counted = sample_cluster_reply();
-  check_of_level_5(counted.replicas.front(), "00" "000000");
   counted.replicas.clear();
   counted.answered = {300, 5, 1};
-  CAF_CHECK_EQUAL(hex(encode(counted, 5)), "02" + hex(encode(counted, 4)).substr(2) + "00" "ac02" "05" "01");
-  check_of_level_5(kv::vote{false, "gone", timestamp{9}, 0, true}, "01");
-  check_of_level_5(kv::transaction_status{kv::transaction_state::aborted, {}, "gone", false, true}, "01");
+  check_grown(counted, "04", "00" "ac02" "05" "01" "00" "00");
+  check_grown(kv::vote{false, "gone", timestamp{9}, 0, true}, "03", "01" "00" "00");
+  check_grown(kv::transaction_status{kv::transaction_state::aborted, {}, "gone", false, true}, "01", "01");
 }
 
 CAF_TEST(hostile bytes are errors and nothing worse) {
@@ -717,24 +645,24 @@ CAF_TEST(the bytes of what backups ask for are fixed) {
   auto restored = plain;
   restored.restored = kv::restored_version{3, 5000};
   const std::string fields = "016b" "0176" "00" "00" "00" "00" "00" "00";
-  CAF_CHECK_EQUAL(hex(encode(plain, 4)), "00" + fields);
-  CAF_CHECK_EQUAL(hex(encode(restored, 5)), "01" + fields + "01" "00" "06" "8827");
-  CAF_CHECK_EQUAL(hex(encode(kv::mode_request{partition_id{5}, kv::partition_mode::read_only, true, timestamp{300}}, 5)), "00" "05" "0101" "01" "ac02");
-  CAF_CHECK_EQUAL(hex(encode(kv::mode_response{kv::partition_mode::restoring, {timestamp{9}, timestamp{8}}, 300}, 5)), "00" "02" "000908" "ac02");
+  CAF_CHECK_EQUAL(hex(encode(plain)), "01" + fields + "00");
+  CAF_CHECK_EQUAL(hex(encode(restored)), "01" + fields + "01" "00" "06" "8827");
+  CAF_CHECK_EQUAL(hex(encode(kv::mode_request{partition_id{5}, kv::partition_mode::read_only, true, timestamp{300}})), "01" "05" "0101" "01" "ac02" "00" "00" "00000000");
+  CAF_CHECK_EQUAL(hex(encode(kv::mode_response{kv::partition_mode::restoring, {timestamp{9}, timestamp{8}}, 300})), "01" "02" "000908" "ac02" "00" "000000000000");
   const kv::verification_result verified{timestamp{7}, {node_id{2}}};
   const kv::mode_request stepping{.begins_verification = true, .verified = verified, .standby = {kv::standby_step::write, timestamp{8}, 9}};
-  CAF_CHECK_EQUAL(hex(encode(stepping, 6)), "01" "00000000" "01" "01" "00070102" "00050809");
+  CAF_CHECK_EQUAL(hex(encode(stepping)), "01" "00000000" "01" "01" "00070102" "00050809");
   const kv::standby_state standby{true, timestamp{7}, timestamp{8}, 9, true};
-  CAF_CHECK_EQUAL(hex(encode(kv::mode_response{.verification = timestamp{6}, .standby = standby}, 6)), "01" "00" "000000" "00" "06" "000107080901");
+  CAF_CHECK_EQUAL(hex(encode(kv::mode_response{.verification = timestamp{6}, .standby = standby})), "01" "00" "000000" "00" "06" "000107080901");
   replica_report report;
   report.digest = {timestamp{1}, timestamp{2}, 3, 4, true, false};
   report.verified = verified;
   report.standby = standby;
   report.standby_lag_ms = 5;
-  CAF_CHECK_EQUAL(hex(encode(report, 6)), "02" + hex(encode(report, 5)).substr(2) + "00010203040100" "00070102" "000107080901" "05");
+  check_grown(report, "04", "00010203040100" "00070102" "000107080901" "05" "0000" "000000");
   check_round_trip(stepping);
   check_round_trip(report);
-  CAF_CHECK_EQUAL(hex(encode(kv::restore_request{{{.key = "k", .value = "v", .revision = 3, .expires_at_ms = 5000}}}, 5)),
+  CAF_CHECK_EQUAL(hex(encode(kv::restore_request{{{.key = "k", .value = "v", .revision = 3, .expires_at_ms = 5000}}})),
                   "00" "01" "01" "016b" "0176" "06" "8827" "00" "00");
-  CAF_CHECK_EQUAL(hex(encode(access_request{9, access::save_access{}}, 5)), "0009" "0c" "00");
+  CAF_CHECK_EQUAL(hex(encode(access_request{9, access::save_access{}})), "0009" "0c" "00");
 }

@@ -1,4 +1,4 @@
-// Data of released programs can be read, and data for them has the bytes they know.
+// Frames of the previous release are read and written unchanged, and older programs get a clear refusal.
 #define CAF_SUITE format_level
 #include "caf/test/unit_test.hpp"
 
@@ -9,13 +9,11 @@
 #include "core/kv/mvcc/write_batch.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "messages/access_messages.hpp"
-#include "messages/codec/known_answers.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/peer_protocol.hpp"
 #include "messages/relayed_order.hpp"
-#include "tests/fuzz/message_samples.hpp"
 
 using namespace kahuna;
 using namespace kahuna::messages;
@@ -179,92 +177,47 @@ void check_golden_frames(format_level level, std::size_t kinds_expected, std::si
 
 }  // namespace
 
-CAF_TEST(frames of released programs are read and written as they were) {
-  check_golden_frames(1, 19, 3);
-  check_golden_frames(2, 21, 3);
-  check_golden_frames(3, 22, 2);
-  check_golden_frames(4, 24, 2);
-  check_golden_frames(5, 27, 2);
-  check_golden_frames(6, 26, 3);
-  check_golden_frames(7, 28, 4);
-  check_golden_frames(8, 28, 6);
-  check_golden_frames(9, 26, 5);
-}
-
-CAF_TEST(fields that a format level lacks are left out or converted) {
-  cluster_reply reply;
-  reply.conditions.push_back({node_id{2}, {"the disk is full"}, 2});
-  CAF_CHECK_EQUAL(decode<cluster_reply>(encode(reply, 1))->conditions.size(), 0u);
-  CAF_CHECK(decode<cluster_reply>(encode(reply, 2))->conditions == reply.conditions);
-  node_condition secured{node_id{2}, {}, 3};
-  secured.openness = openness::secured;
-  secured.certificate_until_ms = 300;
-  CAF_CHECK(decode<node_condition>(encode(secured, 3)).value() == secured);
-  CAF_CHECK((decode<node_condition>(encode(secured, 2)).value() == node_condition{node_id{2}, {}, 3}));
-  const forwarded_request forwarded{2, 3, true, {}, 300};
-  for (format_level level = format_level_first; level <= 3; ++level)
-    CAF_CHECK(decode<forwarded_request>(encode(forwarded, level))->lost_at_ms == (level >= 3 ? 300u : 0u));
-  CAF_CHECK(decode<routing::partition_map>(encode(map_at(2), 1)).value() == map_at(1));
-  CAF_CHECK(decode<routing::partition_map>(encode(map_at(2), 2)).value() == map_at(2));
-  const error refused{errc::read_only, "the disks are full"};
-  const auto code_at = [&](format_level level) { return decode<refusal>(encode(refusal{refused, false}, level))->reason.code; };
-  CAF_CHECK(code_at(1) == errc::unavailable);
-  CAF_CHECK(code_at(2) == errc::read_only);
-  const auto newest_at = [](errc code, format_level level) {
-    return decode<refusal>(encode(refusal{{code, "no"}, false}, level))->reason.code;
-  };
-  CAF_CHECK(newest_at(errc::lost, 3) == errc::aborted);
-  CAF_CHECK(newest_at(errc::lost, 4) == errc::lost);
-  CAF_CHECK(newest_at(errc::history_collected, 3) == errc::unavailable);
-  CAF_CHECK(newest_at(errc::history_collected, 4) == errc::history_collected);
-}
-
-CAF_TEST(each frame has the format level that introduced it) {
-  const std::map<int, format_level> newer{{6, 3},  {7, 3},  {8, 3},  {9, 3},  {19, 2}, {25, 2}, {26, 3},
-                                          {27, 3}, {28, 3}, {29, 5}, {30, 5}, {31, 5}, {32, 5}};
-  for (int number = 1; number <= 32; ++number) {
-    const auto row = newer.find(number);
-    CAF_CHECK_EQUAL(level_of(static_cast<frame_kind>(number)), row == newer.end() ? format_level_first : row->second);
-  }
-}
+CAF_TEST(frames of the previous release are read and written as they were) { check_golden_frames(format_level_min, 26, 5); }
 
 CAF_TEST(a node of a lower format level than its cluster is refused and a client is admitted) {
-  hello released;
-  released.version_max = 1;
-  released.role = connection_role::node;
-  released.node = node_id{2};
-  released.incarnation = 7;
-  released.election_timeout_ms = 300;
-  for (const auto noted : {format_level{1}, format_level{2}}) {
+  hello released{.version_max = format_level_min, .role = connection_role::node, .node = node_id{2}, .incarnation = 7};
+  for (const format_level noted : {format_level_min, format_level{format_level_max + 1}}) {
     const auto map = map_at(noted);
     released.cluster_id = map.cluster_id;
-    const auto verdict = check_hello(released, {map, node_id{1}, 300});
-    CAF_CHECK_EQUAL(std::holds_alternative<refusal>(verdict), noted == 2);
-    if (noted == 2) CAF_CHECK(std::get<refusal>(verdict).is_final);
+    const auto verdict = check_hello(released, {map, node_id{1}});
+    CAF_CHECK_EQUAL(verdict.has_value(), noted == format_level_min);
+    CAF_CHECK(verdict.has_value() || verdict.error().is_final);
+
     auto client = released;
     client.role = connection_role::client;
     client.client_id = 5;
-    const auto taken = check_hello(client, {map, node_id{1}, 300});
-    const auto* version = std::get_if<std::uint16_t>(&taken);
-    CAF_CHECK(version != nullptr && *version == 1);
+    CAF_CHECK_EQUAL(check_hello(client, {map, node_id{1}}).value_or(0), format_level_min);
   }
 }
 
-CAF_TEST(answers that a format level lacks are recognized) {
-  const std::vector<kv::operation_response> new_answers{kv::add_response{},
-                                                        kv::several_response{{kv::get_response{}, kv::add_response{}}},
-                                                        kv::commit_refusal{0, kv::add_response{}}};
-  const std::vector<kv::operation_response> old_answers{error{}, kv::delete_response{},
-                                                        kv::several_response{{kv::get_response{}}}, kv::several_response{},
-                                                        kv::commit_refusal{0, kv::set_response{}}};
-  for (format_level level = format_level_first; level <= format_level_max; ++level) {
-    for (const auto& answer : new_answers) CAF_CHECK_EQUAL(is_known_at(level, answer), level >= 3);
-    constexpr std::size_t known_at_level_4 = 24;
-    for (const auto& answer : fuzz::coordination_responses())
-      CAF_CHECK_EQUAL(is_known_at(level, answer), level >= (answer.index() < known_at_level_4 ? 4 : 5));
-    for (const auto& answer : old_answers) {
-      CAF_CHECK(is_known_at(level, answer));
-      CAF_CHECK(!encode(answer, level).empty());
-    }
+CAF_TEST(programs older than the previous release are told to upgrade) {
+  const auto map = map_at(format_level_min);
+  for (const auto role : {connection_role::client, connection_role::node}) {
+    const hello older{.version_min = 1, .version_max = format_level_min - 1, .role = role, .cluster_id = map.cluster_id};
+    const auto verdict = check_hello(older, {map, node_id{1}});
+    CAF_REQUIRE(!verdict.has_value());
+    CAF_CHECK(verdict.error().is_final);
+    CAF_CHECK(verdict.error().reason.message.ends_with("is older than release 0.4.0, which is the oldest that the cluster serves; upgrade it"));
   }
+}
+
+CAF_TEST(the refusal of an older node is given its remedy) {
+  const refusal said{{errc::invalid_argument, "no common protocol version: this node speaks 1 to 8, the other side 9 to 9"}, true};
+  CAF_CHECK(is_by_outdated_node(said));
+  CAF_CHECK(explained(said).message.ends_with("upgrade the nodes first"));
+  const auto other = refusal_of_lost_data("n1");
+  CAF_CHECK(!is_by_outdated_node(other) && explained(other) == other.reason);
+}
+
+CAF_TEST(a node whose cluster may have older members is not spoken to) {
+  welcome said{.version = format_level_min, .node = node_id{1}, .now = {}, .map = map_at(format_level_min - 1)};
+  CAF_CHECK(check_welcome(said).value_or("").starts_with("its cluster has not finished the upgrade to 0.4.0"));
+  // All members have spoken the level, and refuse those that do not.
+  said.map.noted_level = format_level_min;
+  CAF_CHECK_EQUAL(check_welcome(said).value_or(""), "");
 }

@@ -139,15 +139,12 @@ CAF_TEST(half a record counts as half a frame and a bad one ends the stream) {
 }
 
 // Programs of earlier levels would take it for malformed input.
-CAF_TEST(the end of a stream is announced from format level 4 on) {
+CAF_TEST(the end of a stream is announced) {
   framed_stream from(handshake_frame_bytes_max);
   framed_stream to(handshake_frame_bytes_max);
   CAF_CHECK(from.farewell().empty());
   from.protect(std::make_unique<masking_channel>());
   to.protect(std::make_unique<masking_channel>());
-  from.speak(3);
-  CAF_CHECK(from.farewell().empty());
-  from.speak(4);
   from.append(frame_kind::ping, ping{5});
   auto bytes = take_outgoing(from);
   CAF_CHECK(!to.has_ended());
@@ -205,10 +202,9 @@ CAF_TEST(a large frame is sent in parts and others are sent between them) {
       from.protect(std::make_unique<masking_channel>());
       to.protect(std::make_unique<masking_channel>());
     }
-    from.speak(format_level_of_parts);
-    std::uint64_t pings = 0;
+      std::uint64_t pings = 0;
     from.begin_large(frame_kind::client_replies, large_replies());
-    CAF_CHECK(exchange_large(from, to, pings) == encode(*large_replies(), format_level_of_parts));
+    CAF_CHECK(exchange_large(from, to, pings) == encode(*large_replies()));
     CAF_CHECK_EQUAL(pings, 4u);
   }
 }
@@ -217,12 +213,10 @@ CAF_TEST(a large frame that was sent in part begins again on another stream) {
   framed_stream first(frame_bytes_max(1 << 20));
   framed_stream second(frame_bytes_max(1 << 20));
   framed_stream to(frame_bytes_max(1 << 20));
-  first.speak(format_level_of_parts);
-  second.speak(format_level_of_parts);
   first.begin_large(frame_kind::client_replies, large_replies());
   first.append_part();
   second.put_large(first.take_large());
   CAF_CHECK(!first.has_large());
   std::uint64_t pings = 0;
-  CAF_CHECK(exchange_large(second, to, pings) == encode(*large_replies(), format_level_of_parts));
+  CAF_CHECK(exchange_large(second, to, pings) == encode(*large_replies()));
 }

@@ -27,11 +27,10 @@ struct fixture {
     said.client_id = 9;
     return said;
   }
-  bool is_accepted(const hello& said) const { return std::holds_alternative<std::uint16_t>(check_hello(said, {map, node_id{1}, 300})); }
+  bool is_accepted(const hello& said) const { return check_hello(said, {map, node_id{1}}).has_value(); }
   bool is_refused_for_good(const hello& said) const {
-    const auto verdict = check_hello(said, {map, node_id{1}, 300});
-    const auto* refused = std::get_if<refusal>(&verdict);
-    return refused != nullptr && refused->is_final && !refused->reason.message.empty();
+    const auto verdict = check_hello(said, {map, node_id{1}});
+    return !verdict && verdict.error().is_final && !verdict.error().reason.message.empty();
   }
 };
 
@@ -61,24 +60,17 @@ CAF_TEST(another member of this cluster is let in) {
   auto said = node_hello();
   said.cluster_id = 0;
   CAF_CHECK(is_refused_for_good(said));
-  said = node_hello();
-  said.election_timeout_ms = 301;
-  CAF_CHECK(is_refused_for_good(said));
   // One of the two is wrong, and nobody knows which.
-  const auto verdict = check_hello(said, {map, node_id{1}, 300});
-  CAF_CHECK(!is_about_the_refused(std::get<refusal>(verdict).reason.message));
+  const auto verdict = check_hello(said, {map, node_id{1}});
+  CAF_CHECK(!is_about_the_refused(verdict.error().reason.message));
   said = node_hello();
   said.incarnation = 0;
   CAF_CHECK(is_refused_for_good(said));
 }
 
-CAF_TEST(election timeouts may differ from level 8 on) {
+CAF_TEST(election timeouts may differ) {
   auto said = node_hello();
   said.election_timeout_ms = 1000;
-  map.level = 7;
-  map.noted_level = 8;
-  CAF_CHECK(is_refused_for_good(said));
-  map.level = 8;
   CAF_CHECK(is_accepted(said));
 }
 
@@ -90,9 +82,9 @@ CAF_TEST(who is newer than the map is let in and who was removed is not) {
   map.former.push_back({node_id{2}, "n2"});
   said.node = node_id{2};
   CAF_CHECK(is_refused_for_good(said));
-  const auto verdict = check_hello(said, {map, node_id{1}, 300});
-  CAF_CHECK(std::get<refusal>(verdict).reason.message.find("node 2 (n2) was removed from this cluster") == 0);
-  CAF_CHECK(is_about_the_refused(std::get<refusal>(verdict).reason.message));
+  const auto verdict = check_hello(said, {map, node_id{1}});
+  CAF_CHECK(verdict.error().reason.message.find("node 2 (n2) was removed from this cluster") == 0);
+  CAF_CHECK(is_about_the_refused(verdict.error().reason.message));
   said.node = node_id{4};
   said.zone = std::string(zone_bytes_max, 'z');
   CAF_CHECK(is_accepted(said));

@@ -107,14 +107,13 @@ CAF_TEST(what is cleared is forgotten) {
 }
 
 CAF_TEST(what goes in parts is sent one after the other and what is small passes it) {
-  constexpr auto in_parts = held_messages::sending::in_parts;
   held_messages held;
   std::vector<peer_envelope> collected;
   collected.push_back(append(1, 1, 16 << 20));
   collected.push_back(append(2, 1, 16 << 20));
   collected.push_back(append(1, 9, 0));
   collected.push_back(append(3, 1, 300 << 10));
-  held.hold_back(collected, 0, in_parts);
+  held.hold_back(collected, 0);
   CAF_CHECK_EQUAL(text_of(collected), "1:9 3:1 ");
 
   // The first one is being sent: what follows it in its partition must not arrive before it.
@@ -124,12 +123,12 @@ CAF_TEST(what goes in parts is sent one after the other and what is small passes
   collected.clear();
   collected.push_back(append(1, 2, 10));
   collected.push_back(append(3, 2, 10));
-  held.hold_back(collected, 0, in_parts);
+  held.hold_back(collected, 0);
   CAF_CHECK_EQUAL(text_of(collected), "3:2 ");
   CAF_CHECK_EQUAL(rest_of(held), "2:1 1:2 ");
   collected.clear();
   collected.push_back(append(1, 3, 10));
-  held.hold_back(collected, 0, in_parts);
+  held.hold_back(collected, 0);
   CAF_CHECK_EQUAL(text_of(collected), "1:3 ");
 }
 

@@ -42,7 +42,7 @@ std::vector<kept_frame> frames_of(framed_stream& from) {
 template <class Body>
 kept_frame frame_with(frame_kind kind, const Body& body) {
   framed_stream stream(handshake_frame_bytes_max);
-  append_login_frame(stream, kind, body);
+  stream.append(kind, body);
   return frames_of(stream).front();
 }
 

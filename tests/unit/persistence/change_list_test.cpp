@@ -12,6 +12,7 @@
 #include "core/replica/system_records.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
+#include "tests/support/index_checks.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -442,16 +443,26 @@ CAF_TEST(after any crash each true expiry is listed and void rows are removed) {
   CAF_CHECK_EQUAL(left, 0u);
 }
 
+namespace {
+
+// Opens the data again, as a release without the list has left it.
+void migrate(std::unique_ptr<data_store>& store, const std::shared_ptr<memory_store>& disk, const write_behind_limits& limits = {}) {
+  store->checkpoint({});
+  store->write_out();
+  testing::erase_changes(*disk);
+  store = open_store(disk, limits);
+}
+
+}  // namespace
+
 CAF_TEST(after any crash the list gets the expiries of versions that are older than it) {
   std::size_t deaths_with_less = 0, expired = 0, pieces = 0;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     prng dice(seed);
     // A piece of the older keys is as large as two of these.
     const write_behind_limits limits{dice.between(2'000, 60'000), dice.between(1, 12'000)};
-    shared_format_level level(kv::format_level_of_coordination - 1);
     const auto disk = std::make_shared<memory_store>();
     auto store = open_store(disk, limits);
-    store->write_at(level);
     std::vector<std::vector<kv::mutation>> log;
     std::vector<kv::version> versions(5'000);
     std::set<std::pair<timestamp, std::string>> rows;
@@ -480,12 +491,9 @@ CAF_TEST(after any crash the list gets the expiries of versions that are older t
       write(i < versions.size() ? i : dice.below(versions.size()));
       apply_next();
     }
-    store->checkpoint({});
-    store->write_out();
-    CAF_REQUIRE(!disk->flush());
+    migrate(store, disk, limits);
     CAF_REQUIRE_EQUAL(listed(*store), "");
 
-    level.raise(kv::format_level_of_coordination);
     for (int step = 0; step < 200 || !store->has_all_expiries(); ++step) {
       for (auto writes = dice.below(6); writes > 0; --writes) {
         write(dice.below(versions.size()));
@@ -501,7 +509,6 @@ CAF_TEST(after any crash the list gets the expiries of versions that are older t
       store.reset();
       if (dice.chance(3, 4)) disk->lose_unsynced();
       store = open_store(disk, limits);
-      store->write_at(level);
       deaths_with_less += store->applied_index().value < log.size() ? 1 : 0;
       while (store->applied_index().value < log.size()) apply_next();
     }
@@ -521,19 +528,14 @@ CAF_TEST(after any crash the list gets the expiries of versions that are older t
 }
 
 CAF_TEST(older expiries are listed a piece at a time) {
-  shared_format_level level(kv::format_level_of_coordination - 1);
   const auto disk = std::make_shared<memory_store>();
   auto store = open_store(disk);
-  store->write_at(level);
   std::vector<kv::mutation> written{{"few/1", made(0, 10, 7)}, {"few/2", made(0, 10)}};
   for (int i = 0; i < 1'000; ++i) written.push_back({"many/" + std::to_string(i), made(0, 10, 9)});
   apply_entry(*store, written);
-  CAF_CHECK(!store->list_older_expiries());
-  CAF_CHECK_EQUAL(records_in(*disk, family::change), 0u);
-  CAF_CHECK(!store->has_all_expiries());
-
   // No entry follows.
-  level.raise(kv::format_level_of_coordination);
+  migrate(store, disk);
+  CAF_CHECK(!store->has_all_expiries());
   int pieces = 0;
   for (; !store->has_all_expiries(); ++pieces) {
     CAF_REQUIRE_LESS(pieces, 100);
@@ -542,7 +544,6 @@ CAF_TEST(older expiries are listed a piece at a time) {
     store->checkpoint({});
     store->write_out();
     store = open_store(disk);
-    store->write_at(level);
   }
   CAF_CHECK_GREATER(pieces, 5);
   std::size_t rows = 0;
@@ -551,18 +552,15 @@ CAF_TEST(older expiries are listed a piece at a time) {
 }
 
 CAF_TEST(a damaged version among older keys is found) {
-  shared_format_level level(kv::format_level_of_coordination - 1);
   const auto disk = std::make_shared<memory_store>();
-  const auto store = open_store(disk);
-  store->write_at(level);
+  auto store = open_store(disk);
   apply_entry(*store, {{"k", made(0, 10, 7)}});
-  store->write_out();
+  migrate(store, disk);
   const auto batch = disk->make_batch();
   const auto cursor = disk->cursor(family::main);
   cursor->seek("");
   batch->put(family::main, cursor->key(), "damaged");
   CAF_REQUIRE(!disk->write(*batch, persistence::sync::no));
-  level.raise(kv::format_level_of_coordination);
   const auto damage = store->list_older_expiries();
   CAF_REQUIRE(damage);
   CAF_CHECK(damage->code == errc::data_corrupted);
@@ -573,10 +571,8 @@ CAF_TEST(what counts is the version that a key had when the list began) {
   std::size_t found = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     prng dice(seed);
-    shared_format_level level(kv::format_level_of_coordination - 1);
     const auto disk = std::make_shared<memory_store>();
-    const auto store = open_store(disk);
-    store->write_at(level);
+    auto store = open_store(disk);
     auto version = kv::version{};
     std::uint64_t ms = 1;
     const auto write = [&] {
@@ -590,7 +586,7 @@ CAF_TEST(what counts is the version that a key had when the list began) {
     apply_entry(*store, {{"j", made(0, 1)}});
     for (auto writes = dice.below(10); writes > 0; --writes) write();
     const auto before = version;
-    level.raise(kv::format_level_of_coordination);
+    migrate(store, disk);
     for (auto writes = dice.below(dice.chance(1, 2) ? 4 : 200); writes > 0; --writes) write();
 
     CAF_REQUIRE(!store->list_older_expiries());
@@ -608,33 +604,20 @@ CAF_TEST(what counts is the version that a key had when the list began) {
   CAF_CHECK_GREATER(found, 80u);
 }
 
-CAF_TEST(the list begins when the cluster writes at its level) {
+CAF_TEST(the list of migrated data begins after it) {
   const auto disk = std::make_shared<memory_store>();
-  shared_format_level level(kv::format_level_of_coordination - 1);
   auto store = open_store(disk);
-  store->write_at(level);
-  apply_entry(*store, {{"old", made(0, 10)}});
-  store->checkpoint({});
-  store->write_out();
+  apply_entry(*store, {{"old", made(0, 20)}});
+  migrate(store, disk);
   CAF_CHECK_EQUAL(listed(*store), "");
-  CAF_CHECK_EQUAL(store->changes_since(), timestamp{10});
-  CAF_CHECK_EQUAL(records_in(*disk, family::change), 0u);
-  // Until then an older program may use the directory.
-  store.reset();
-  store = open_store(disk);
-  store->write_at(level);
-  apply_entry(*store, {{"old/2", made(0, 20)}});
-  level.raise(kv::format_level_of_coordination);
+  CAF_CHECK_EQUAL(store->changes_since(), timestamp{20});
   apply_entry(*store, {{"new", made(0, 30)}});
   CAF_CHECK_EQUAL(listed(*store), "30 set new r0\n");
   CAF_CHECK_EQUAL(store->changes_since(), timestamp{20});
   store->checkpoint({});
   store->write_out();
-  // It continues before the node hears of the level.
-  const shared_format_level unheard(kv::format_level_of_coordination - 1);
   store.reset();
   store = open_store(disk);
-  store->write_at(unheard);
   apply_entry(*store, {{"newer", made(0, 40)}});
   CAF_CHECK_EQUAL(listed(*store), "30 set new r0\n40 set newer r0\n");
   CAF_CHECK_EQUAL(store->changes_since(), timestamp{20});
@@ -645,12 +628,10 @@ CAF_TEST(a list that begins in a new cluster is complete) {
   for (const std::string other : {"", "__kahuna", "__kahuna;"})
     for (const bool is_at_rest : {true, false}) {
       const auto disk = std::make_shared<memory_store>();
-      shared_format_level level(kv::format_level_of_coordination - 1);
       auto store = open_store(disk);
-      store->write_at(level);
       apply_entry(*store, {{replica::partition_map_key, made(0, 10)}, {replica::access_record_key, made(0, 11)}});
       if (!other.empty()) apply_entry(*store, {{other, made(0, 12)}});
-      level.raise(kv::format_level_of_coordination);
+      migrate(store, disk);
       if (is_at_rest) CAF_REQUIRE(!store->list_older_expiries());
       apply_entry(*store, {{"a", made(0, 20)}});
       const timestamp begins_after{other.empty() ? 0u : 12u};
@@ -665,12 +646,11 @@ CAF_TEST(a list that begins in a new cluster is complete) {
     }
 }
 
-CAF_TEST(a snapshot has the list and sessions if the cluster has them) {
+CAF_TEST(a snapshot has the list and sessions if its sender has them) {
   const raft::log_start at{{log_index{2}, term_id{3}}, {{node_id{1}}, {}, {}}};
-  for (const auto written_at : {format_level{3}, format_level{4}}) {
-    const shared_format_level level(written_at);
-    const auto store = open_store(std::make_shared<memory_store>());
-    store->write_at(level);
+  for (const auto written_at : {3, 4}) {
+    const auto own_disk = std::make_shared<memory_store>();
+    auto store = open_store(own_disk);
     apply_entry(*store, {{"a", made(0, 10)}, {"b", made(0, 11)}});
     kv::session_changes sessions;
     if (written_at == 4) {
@@ -684,6 +664,7 @@ CAF_TEST(a snapshot has the list and sessions if the cluster has them) {
     store->apply(effects);
     store->checkpoint({});
     store->write_out();
+    if (written_at == 3) migrate(store, own_disk);
 
     const auto disk = std::make_shared<memory_store>();
     auto target = open_store(disk);

@@ -153,9 +153,8 @@ CAF_TEST(large values that are read once do not push the index out of the block 
 
 CAF_TEST(a fetch returns no version that an unwritten one has replaced) {
   // Without an index, the lookup needs the table files even if the newest version is in memory.
-  const shared_format_level level(format_level_of_index - 1);
   const auto old = std::move(*data_store::open(disk, partition_id{1}, [](const error& failure) { CAF_FAIL(failure.message); }));
-  old->write_at(level);
+  old->read_without_index();
   const auto write = [&](int number, std::int64_t revision) {
     const auto stamp = timestamp_at(2'000 + old->applied_index().value);
     const std::vector<kv::mutation> one{{key_of(number), {revision, false, stamp, stamp, 0, std::string(8'000, 'v')}}};

@@ -358,12 +358,11 @@ CAF_TEST(a map of a newer format level is kept next to an identity that older pr
   auto directory = opened();
   auto newest = id.newest;
   newest.version = 5;
-  newest.noted_level = 2;
   CAF_REQUIRE(!directory->remember(newest));
   const auto bytes = kahuna::testing::read_file(path() + "/identity");
   const auto found = decode_record<identity>("identity", bytes);
   CAF_REQUIRE(found.has_value());
-  CAF_CHECK_EQUAL(found->format_version, 2u);
+  CAF_CHECK_EQUAL(found->format_version, format_level_min);
   CAF_CHECK_EQUAL(bytes, encode_record("identity", *found, 1));
   const auto looked = data_directory::inspect(path());
   CAF_CHECK(looked.value()->newest == newest);

@@ -562,9 +562,7 @@ CAF_TEST(a stored key of another form is damage and not a walk without end) {
   CAF_CHECK_EQUAL(walk(""), "b:r0 ");
 }
 
-CAF_TEST(a store that is still at format level 6 keeps reservations and their writes) {
-  const shared_format_level level(6);
-  store->write_at(level);
+CAF_TEST(a store keeps reservations and their writes) {
   const std::vector<kv::intended_write> writes{{kv::durability::persistent, "k", made(0, "v")}};
   entry e;
   e.transactions.prepared.push_back({{timestamp{1}, 0, 1}, term_id{1}, partition_id{2}, timestamp{2}, 0, 0, {"k"}, {}, writes, true});

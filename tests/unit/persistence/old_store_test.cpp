@@ -232,14 +232,13 @@ CAF_TEST(a list looks up few values singly where keys have no history) {
 }
 
 CAF_TEST(older versions count toward the end of a page only without the index) {
-  for (const auto level : {format_level{format_level_of_index - 1}, format_level_of_index}) {
-    const shared_format_level written_at(level);
+  for (const bool reads_index : {false, true}) {
     aged data(std::make_shared<memory_store>());
-    data.store->write_at(written_at);
+    if (!reads_index) data.store->read_without_index();
     for (std::int64_t revision = 0; revision < 8; ++revision) {
       for (std::uint64_t i = 0; i < 3'000; ++i) data.write(item(i), revision, "v");
       CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 3'000u);
-      CAF_CHECK_EQUAL(data.pages, revision < 6 || level == format_level_of_index ? 1 : 2);
+      CAF_CHECK_EQUAL(data.pages, revision < 6 || reads_index ? 1 : 2);
     }
   }
 }

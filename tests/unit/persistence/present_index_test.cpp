@@ -31,14 +31,13 @@ struct logged_entry {
 using entry_log = std::vector<logged_entry>;
 
 struct indexed_replica {
-  indexed_replica(format_level written_at, index_limits given, std::size_t gaps_max = 0)
-      : level(written_at), limits(given), disk(std::make_shared<memory_store>(gaps_max)) {
+  explicit indexed_replica(index_limits given, std::size_t gaps_max = 0)
+      : limits(given), disk(std::make_shared<memory_store>(gaps_max)) {
     open();
   }
 
   void open() {
     store = *data_store::open(disk, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); }, {600, 100});
-    store->write_at(level);
     store->limit_index(limits);
   }
   void apply_next(const entry_log& log) {
@@ -53,6 +52,12 @@ struct indexed_replica {
   void checkpoint() {
     store->checkpoint({});
     store->write_out();
+  }
+  // Opens the data as an earlier release has left it.
+  void migrate(void (*leave_as_older)(ordered_store&)) {
+    checkpoint();
+    leave_as_older(*disk);
+    open();
   }
   void install_from(indexed_replica& sender) {
     sender.checkpoint();
@@ -100,7 +105,6 @@ struct indexed_replica {
     return counts;
   }
 
-  shared_format_level level;
   index_limits limits;
   std::shared_ptr<memory_store> disk;
   std::unique_ptr<data_store> store;
@@ -132,7 +136,6 @@ class random_leader {
   }
 
   static constexpr std::uint64_t keys = 60;
-  bool has_sessions = true;  // which format level 3 cannot store
 
  private:
   void change(const std::string& key, logged_entry& entry) {
@@ -156,7 +159,7 @@ class random_leader {
     } else {
       const auto revision = versions.empty() ? 0 : versions.back().revision + 1;
       versions.push_back({revision, false, stamp, stamp, expiry, std::string(dice_.below(40), static_cast<char>(now_ms_)),
-                          dice_.chance(1, 4) && has_sessions});
+                          dice_.chance(1, 4)});
     }
     entry.mutations.push_back({key, versions.back()});
   }
@@ -210,18 +213,17 @@ void run_seed(std::uint64_t seed) {
   random_leader leader(dice);
   entry_log log;
   const auto limits = [&] { return index_limits{dice.between(1, 12), dice.chance(1, 2) ? std::size_t{400} : 100'000, 20}; };
-  // The index begins to be filled at once, while it is being built, or afterwards.
+  // An index without values is found at once, while it is being built, or afterwards.
   const int filled_after = std::array{0, 8, 150}[seed % 3];
-  const format_level first_level = seed % 2 == 0 ? 3 : format_level_of_index - 1;
-  indexed_replica one(first_level, limits(), dice.below(4)), other(first_level, limits(), dice.below(4));
+  const auto leave_as_older = seed % 2 == 0 ? testing::erase_changes : testing::erase_index;
+  indexed_replica one(limits(), dice.below(4)), other(limits(), dice.below(4));
   one.disk->cool(2);
   for (int round = 0; round < 500; ++round) {
-    leader.has_sessions = first_level > 3 || round > 130;
     log.push_back(leader.next());
-    if (round == 100) one.level.raise(format_level_of_index);
-    if (round == 130) other.level.raise(format_level_of_index);
-    if (round == 100 + filled_after) one.level.raise(format_level_of_full_index);
-    if (round == 130 + filled_after) other.level.raise(format_level_of_full_index);
+    if (round == 100) one.migrate(leave_as_older);
+    if (round == 130) other.migrate(leave_as_older);
+    if (round == 100 + filled_after) one.migrate(testing::empty_index);
+    if (round == 130 + filled_after) other.migrate(testing::empty_index);
     const bool is_swapped = dice.chance(1, 2);
     auto &sender = is_swapped ? one : other, &receiver = is_swapped ? other : one;
     sender.catch_up(log);
@@ -233,7 +235,6 @@ void run_seed(std::uint64_t seed) {
       if (dice.chance(1, 2)) compare_a_walk(*replica, dice);
       if (dice.chance(1, 4)) compare_lookups(*replica, leader, dice);
     }
-    if (round < 100) CAF_REQUIRE_EQUAL(one.disk->get(family::index, std::string("\0\0\0\1S", 5))->has_value(), false);
     if (!dice.chance(1, 20)) continue;
     CAF_REQUIRE_EQUAL(one.digest(), other.digest());
     CAF_REQUIRE_NOT_EQUAL(one.digest(), kv::digest_of_wrong_index);
@@ -270,13 +271,12 @@ CAF_TEST(reads by the index agree with a model and with the versions) {
   for (std::uint64_t seed = 1; seed <= 18; ++seed) run_seed(seed);
 }
 
-CAF_TEST(the index waits for its format level and is then built in slices) {
-  indexed_replica replica(format_level_of_index - 1, {10, 1'000});
+CAF_TEST(a missing index is built in slices) {
+  indexed_replica replica(index_limits{10, 1'000});
   replica.catch_up({sets_at(1'000, 35)});
-  replica.tend();
+  replica.migrate(testing::erase_index);
   CAF_CHECK_EQUAL(replica.records(), 0u);
   CAF_CHECK(!replica.store->index_built_percent());
-  replica.level.raise(format_level_of_index);
   for (const std::size_t rows : {10, 20, 30, 35}) {
     replica.tend();
     CAF_CHECK_EQUAL(replica.store->index_built_percent().has_value(), rows < 35);
@@ -288,7 +288,7 @@ CAF_TEST(the index waits for its format level and is then built in slices) {
 }
 
 CAF_TEST(keys that expire together leave in slices though their history is collected) {
-  indexed_replica replica(format_level_of_index, {10, 1'000});
+  indexed_replica replica(index_limits{10, 1'000});
   entry_log log{sets_at(1'000, 35, 2'000), {timestamp_at(1'999)}};
   replica.catch_up(log);
   replica.tend();
@@ -301,7 +301,7 @@ CAF_TEST(keys that expire together leave in slices though their history is colle
 }
 
 CAF_TEST(an older view uses the index as long as the names of departed keys are known) {
-  indexed_replica replica(format_level_of_index, {100, 500});
+  indexed_replica replica(index_limits{100, 500});
   entry_log log{sets_at(1'000, 40)};
   const auto met_at = [&](std::uint64_t ms) {
     std::size_t met = 0;
@@ -323,15 +323,16 @@ CAF_TEST(an older view uses the index as long as the names of departed keys are 
 
 CAF_TEST(a verification finds a row that is missing or wrong or has no version) {
   const auto digest_after = [](const std::string& name, const std::optional<index_row>& row) {
-    indexed_replica replica(format_level_of_index, {});
+    indexed_replica replica(index_limits{});
     replica.catch_up({sets_at(1'000, 20)});
     const auto key = row_key(first_place, presence::present, name);
     replica.overwrite(family::index, key, row ? std::optional(encode_index_row(key, *row)) : std::nullopt);
     return replica.digest();
   };
-  // A healthy index adds nothing, so that nodes of older releases have the same digest.
-  indexed_replica older(format_level_of_index - 1, {});
+  // A healthy index adds nothing, so that a replica which has none yet has the same digest.
+  indexed_replica older(index_limits{});
   older.catch_up({sets_at(1'000, 20)});
+  older.migrate(testing::erase_index);
   const auto healthy = older.digest();
   auto row = index_row_of(sets_at(1'000, 1).mutations.front().version);
   CAF_CHECK_EQUAL(digest_after("k/5", row), healthy);
@@ -344,7 +345,7 @@ CAF_TEST(a verification finds a row that is missing or wrong or has no version) 
 CAF_TEST(a verification compares values and the rows of absent keys) {
   const auto log = set_then_deleted_and_expired();
   const auto digest_after = [&](presence kind, const std::string& name, const std::optional<index_row>& row) {
-    indexed_replica replica(format_level_of_full_index, {});
+    indexed_replica replica(index_limits{});
     replica.catch_up(log);
     replica.tend();
     const auto key = row_key(first_place, kind, name);
@@ -368,11 +369,11 @@ CAF_TEST(a verification compares values and the rows of absent keys) {
 
 CAF_TEST(once the index is filled the present reads no version) {
   const auto log = set_then_deleted_and_expired();
-  indexed_replica replica(format_level_of_index, {1, 1'000});
+  indexed_replica replica(index_limits{1, 1'000});
   replica.catch_up(log);
   replica.tend();
+  replica.migrate(testing::empty_index);
   CAF_CHECK_EQUAL(replica.records(), 2u);
-  replica.level.raise(format_level_of_full_index);
   int slices = 0;
   do {
     replica.tend();
@@ -397,9 +398,9 @@ CAF_TEST(once the index is filled the present reads no version) {
 }
 
 CAF_TEST(on a tight disk the index is filled without values) {
-  indexed_replica replica(format_level_of_index, {});
+  indexed_replica replica(index_limits{});
   replica.catch_up({sets_at(1'000, 1)});
-  replica.level.raise(format_level_of_full_index);
+  replica.migrate(testing::empty_index);
   replica.store->spare_disk_while([] { return true; });
   replica.tend();
   CAF_CHECK(!replica.store->index_built_percent());
@@ -410,7 +411,7 @@ CAF_TEST(on a tight disk the index is filled without values) {
 }
 
 CAF_TEST(a rescue reads the versions though their rows are damaged) {
-  indexed_replica replica(format_level_of_full_index, {});
+  indexed_replica replica(index_limits{});
   replica.catch_up({sets_at(1'000, 3)});
   replica.overwrite(family::index, row_key(first_place, presence::present, "k/1"), "damaged");
   const auto unread = replica.store->latest("k/1");
@@ -424,7 +425,7 @@ CAF_TEST(a rescue reads the versions though their rows are damaged) {
 CAF_TEST(a deleted key without history loses its row when it is forgotten) {
   const std::string key(kv::mode_key);
   const auto stamp = timestamp_at(1'000);
-  indexed_replica replica(format_level_of_full_index, {});
+  indexed_replica replica(index_limits{});
   replica.catch_up({{stamp, {{key, {3, true, stamp, stamp, 0, {}}}}}, {stamp + 1, {}, {{key, 3, true}}}});
   CAF_CHECK(!replica.store->latest(key).value());
 }

@@ -19,7 +19,6 @@ constexpr std::uint32_t simulated_value_bytes_max = 1 << 20;
 
 // Simulated nodes serve every operation at any format level. Each is in some zone, so that clients can prefer it for reads.
 routing::partition_map as_told_to_clients(routing::partition_map map) {
-  map.level = map.noted_level = format_level_max;
   for (auto& member : map.members)
     if (member.zone.empty()) member.zone = client_network::zone_name(member.id.value);
   return map;

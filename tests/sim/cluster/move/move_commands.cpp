@@ -95,7 +95,6 @@ class simulated_means final : public cli::move_means {
     const auto& map = *at(side).core().map();
     kahuna::client::cluster_overview seen;
     seen.identity = routing::identity_of(map);
-    seen.level = map.level;
     seen.move = map.move;
     return seen;
   }

@@ -34,7 +34,6 @@ class two_clusters final : public move_means {
   }
   client::cluster_overview inspect(move_side) override {
     client::cluster_overview seen;
-    seen.level = format_level_max;
     seen.move = move_;
     return seen;
   }

@@ -119,7 +119,7 @@ CAF_TEST(set and its conditions) {
       {"set a 1 ex 10000", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(10'000)})},
       {"set a 1 ex 60s", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(60'000)})},
       {"set a 1 EX 1H30m", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(5'400'000)})},
-      {"set a 1 px 500", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(500)})},
+      {"set a 1 ex 500", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(500)})},
       {"set a 1 ex -5", on_key("set", "a", set_request{.key = "a", .value = "1", .expires = std::chrono::milliseconds(-5)})},
       {"set a 1 ex 9 cmprev 0 cmp 2 xx",
        on_key("set", "a",

@@ -51,7 +51,7 @@ CAF_TEST(top adds up the nodes and says which are missing) {
                   "a\\x1b[2J  20          200B     1200      4.0KiB  0\n\n"
                   "slowest  request  caller                   node  ago  spent in\n"
                   "12ms     set a/b  shop at 10.0.0.7 (http)  n1    3s   queue 2.0ms, commit 10ms\n\n"
-                  "the last minute of 2 nodes, without n2 (down, or an older release) 0.0ms\n");
+                  "the last minute of 2 nodes, without n2 (no answer) 0.0ms\n");
   const auto object = json_of(sample_top());
   CAF_CHECK_EQUAL(object["missing"].dump(), R"(["n2"])");
   CAF_CHECK_EQUAL(object["addresses"].dump(), R"([{"address":"10.0.0.7","interface":"etcd","requests_per_second":20,)"

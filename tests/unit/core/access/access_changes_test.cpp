@@ -298,14 +298,13 @@ CAF_TEST(a user has two secrets until one is revoked or the login is replaced) {
   CAF_CHECK(has(b.does(add_secret{"ann", second}), "ann has no secret"));
   CAF_CHECK(has(b.does(revoke_secret{"admin"}), "by certificate only"));
   CAF_CHECK(has(b.does(add_secret{"shop", {"pepper", 0, "2", "2"}}), "repeat the command"));
-  CAF_CHECK_EQUAL(level_needed_by(b.record), format_level_of_rate_limits);
   CAF_CHECK_EQUAL(b.does(add_secret{"shop", second}), "");
   const auto second_ms = b.now_ms;
   const auto valid = [&] { return std::pair(b.of("shop").has_login_of(first_ms), b.of("shop").has_login_of(second_ms)); };
   CAF_CHECK(valid() == std::pair(true, true));
   CAF_CHECK(has(b.does(add_secret{"shop", third}), "has two secrets already"));
   const auto both = b.record;
-  CAF_CHECK(*messages::decode<access_record>(messages::encode(both, level_needed_by(both))) == both);
+  CAF_CHECK(*messages::decode<access_record>(messages::encode(both)) == both);
   CAF_CHECK(messages::encode(both).size() <= encoded_bytes_bound(both));
   CAF_CHECK(visible_to(both, "shop", false).users.front().old_secret == (verifier{"salt", 0, "", ""}));
 

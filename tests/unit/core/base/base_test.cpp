@@ -156,3 +156,35 @@ CAF_TEST(a failed check says what and where) {
   CAF_CHECK(has_failed);
   CAF_CHECK(said.find("a == 2 a is 1") != std::string::npos);
 }
+
+CAF_TEST(a result is an expected whose functions may return results) {
+  const auto half = [](int number) -> result<int> {
+    if (number % 2 != 0) return error{errc::invalid_argument, "odd"};
+    return number / 2;
+  };
+  const auto text_of = [](int number) { return std::to_string(number); };
+  CAF_CHECK_EQUAL(half(12).and_then(half).transform(text_of).value_or("none"), "3");
+  CAF_CHECK_EQUAL(half(6).and_then(half).transform(text_of).error().message, "odd");
+  CAF_CHECK_EQUAL(*half(3).or_else([&](const error&) { return half(8); }).transform([](int x) { return x + 2; }).and_then(half), 3);
+  CAF_CHECK(half(3).transform_error([](const error& e) { return e.code; }).error() == errc::invalid_argument);
+
+  const std::expected<int, error> plain = half(4);
+  CAF_CHECK_EQUAL(*result<int>(plain), 2);
+  const auto owned = result<std::unique_ptr<int>>(std::make_unique<int>(7)).and_then([&](std::unique_ptr<int> x) { return half(2 * *x); });
+  CAF_CHECK_EQUAL(*owned, 7);
+}
+
+CAF_TEST(asking a result for the part that it lacks throws) {
+  const auto throws = [](const auto& ask) {
+    try {
+      static_cast<void>(ask());
+    } catch (const std::exception&) {
+      return true;
+    }
+    return false;
+  };
+  const result<std::string> failed = error{errc::timeout, "late"}, done = std::string("value");
+  CAF_CHECK(throws([&] { return *failed; }));
+  CAF_CHECK(throws([&] { return failed->size(); }));
+  CAF_CHECK(throws([&] { return done.error(); }));
+}

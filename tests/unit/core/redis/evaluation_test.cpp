@@ -69,17 +69,6 @@ CAF_TEST(conditions on values hold as in Redis 8 and Valkey 9) {
   for (const auto& [command, reply] : cases) CAF_CHECK_EQUAL(node.ask(command).substr(0, std::strlen(reply)), reply);
 }
 
-CAF_TEST(commands that an older leader does not know need level 8) {
-  const auto level_of = [](const redis_driver::words& words) {
-    return redis::level_of(*redis::find_command(words[0]), {0, words});
-  };
-  const std::string binary("a\0b", 3);
-  CAF_CHECK_EQUAL(level_of({"SET", "k", binary, "GET"}), 7);
-  CAF_CHECK_EQUAL(level_of({"SET", "k", "v", "IFEQ", "old"}), 8);
-  CAF_CHECK_EQUAL(level_of({"HLEN", "k"}), 8);
-  CAF_CHECK_EQUAL(level_of({"EVAL", "return 1", "2", "k", binary}), 8);
-}
-
 CAF_TEST(a hash is parsed once in a step) {
   const auto slices_for = [](int fields) {
     std::vector<redis_driver::words> commands;

@@ -94,12 +94,6 @@ CAF_TEST(a right on one channel publishes to no other) {
   CAF_CHECK_EQUAL(published_in(node), "torn=whole ");
 }
 
-CAF_TEST(older leaders get no step that publishes) {
-  for (const kv::redis_command& command :
-       {kv::redis_command{0, {"publish", "a", "1"}}, kv::redis_command{0, {redis::publishing_eval, "return 1", "0"}}})
-    CAF_CHECK_EQUAL(redis::level_of(*redis::find_command(command.words[0]), command), 9u);
-}
-
 CAF_TEST(the key of a count gives back its name) {
   for (const auto& name : {""s, "%:"s, "a/b%2F\0%"s})
     CAF_CHECK(redis::name_in_count_key(redis::count_prefix({false, name}) + "17") == name);

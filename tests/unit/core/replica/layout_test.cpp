@@ -18,7 +18,7 @@ using routing::leader_choice;
 namespace {
 
 const node_id n1{1}, n2{2}, n3{3};
-const node_report healthy{.is_ready = true, .may_share_logs = true, .level = layout::level_min};
+const node_report healthy{.is_ready = true, .may_share_logs = true};
 
 void move_replicas(routing::partition_map& map) {
   while (auto step = routing::next_step(map, routing::active_members(map)))
@@ -31,7 +31,6 @@ struct placed_cluster {
     std::vector<std::pair<std::string, std::string>> members;
     for (int i = 1; i <= nodes; ++i) members.emplace_back("n" + std::to_string(i), "h:" + std::to_string(i));
     map = routing::form_cluster(members, partitions, 3);
-    map.level = map.noted_level = layout::level_min;
     map.leaders.choice = choice;
     move_replicas(map);
     for (partition_id p{0}; p.value < partitions; ++p)
@@ -168,26 +167,10 @@ CAF_TEST(a single node has one log) {
   CAF_CHECK_EQUAL(single.logs(), 1);
 }
 
-CAF_TEST(the plan agrees with older members) {
+CAF_TEST(a flag in the map of an earlier release does not spread the leaders) {
   auto map = placed_cluster(3).map;
   map.leaders.is_one_too_busy = true;
   CAF_CHECK(plan_layout(map).value().is_gathered());
-  map.level = layout::level_min - 1;
-  CAF_CHECK(!plan_layout(map).value().is_gathered());
-  CAF_CHECK(plan_layout(map).value().hosts.empty());
-  map.leaders.choice = leader_choice::gather;
-  CAF_CHECK(plan_layout(map).value().is_gathered());
-  map.level = routing::leader_setting::level_min - 1;
-  CAF_CHECK(!plan_layout(map).value().is_gathered());
-}
-
-CAF_TEST(an older node gets gathered leaders and no spread ones) {
-  placed_cluster three(3, 16, leader_choice::spread);
-  three.map.level = three.reports[n2].level = layout::level_min - 1;
-  CAF_CHECK_EQUAL(three.settle(), (std::vector{11, 0, 5}));
-  three.next_map().leaders.choice = leader_choice::gather;
-  three.elect(partition_id{0}, n2);
-  CAF_CHECK_EQUAL(three.settle(), (std::vector{0, 16, 0}));
 }
 
 CAF_TEST(leaders stay while the cluster is not calm) {

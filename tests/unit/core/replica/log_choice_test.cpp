@@ -13,7 +13,6 @@ const node_id n1{1}, n2{2};
 
 routing::partition_map sharing_map() {
   auto map = routing::form_cluster({{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}}, 3, 3);
-  map.level = map.noted_level = 5;
   map.version = 7;
   map.sharing = 2;
   return map;

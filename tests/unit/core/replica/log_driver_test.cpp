@@ -52,7 +52,6 @@ struct side {
     given.encode = [](const kv::write_batch& batch) { return messages::encode(batch); };
     given.take_permit = [this] { return may_send ? std::make_shared<bool>() : nullptr; };
     given.piece_bytes_max = [](std::uint64_t) { return std::size_t{20}; };
-    given.may_copy_keys = [] { return false; };
     given.applied_bytes_max = 600;
     given.pressure = [this] { return disk->write_pressure(); };
     given.self = n1;

@@ -39,8 +39,8 @@ bool meet(founder& a, founder& b) {
   if (!agrees) return false;
   a.learn(b.id, of_b);
   b.learn(a.id, of_a);
-  a.on_known_by(b.id, true);
-  b.on_known_by(a.id, true);
+  a.on_known_by(b.id);
+  b.on_known_by(a.id);
   return true;
 }
 
@@ -157,14 +157,6 @@ CAF_TEST(only one of two directories of a founder can join the others) {
         if ((late >> i & 1) != 0) meet(second, others[i]);
       CAF_CHECK(!first.takes_part() || !second.takes_part());
     }
-}
-
-CAF_TEST(members of an earlier release say nothing of the others) {
-  new_founder three(n3, 30);
-  three.on_known_by(n1, false);
-  CAF_CHECK(!three.takes_part());
-  three.on_known_by(n2, false);
-  CAF_CHECK(three.takes_part());
 }
 
 CAF_TEST(a list with a repeated number or without an incarnation is malformed) {

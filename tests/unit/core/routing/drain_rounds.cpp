@@ -24,7 +24,6 @@ class drained_cluster {
     std::vector<std::pair<std::string, std::string>> members;
     for (std::uint32_t i = 1; i <= size; ++i) members.emplace_back("n" + std::to_string(i), "h:" + std::to_string(i));
     map_ = form_cluster(std::move(members), 4, size);
-    map_.level = map_.noted_level = 5;
     for (const auto& m : map_.members) nodes_[m.id] = {next_start_++, true, true};
     for (std::uint32_t i = 1; i <= 2; ++i) {
       cores_.push_back(std::make_unique<membership_core>(node_id{i}, map_, membership_options{}));

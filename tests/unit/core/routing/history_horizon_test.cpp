@@ -23,13 +23,12 @@ struct horizon_fixture {
 
   // Returns the horizon in hours.
   double at(int seconds, const std::vector<horizon_report>& reports) {
-    node.step(pressed, reports, level, instant(std::chrono::seconds(seconds)));
+    node.step(pressed, reports, instant(std::chrono::seconds(seconds)));
     return static_cast<double>(node.kept_ms("")) / horizon_hour;
   }
 
   history_horizons node;
   std::map<std::string, history_horizons::pressure> pressed{{"", {2}}};
-  format_level level = format_level_max;
 };
 
 }  // namespace
@@ -81,13 +80,6 @@ CAF_TEST(a disk that wavers around a mark causes no further halving) {
   at(33, {});
   CAF_CHECK_EQUAL(at(63, {}), 0);
   CAF_CHECK(node.is_idle());
-}
-
-CAF_TEST(without the figures of older nodes an hour stays until a disk is nearly full) {
-  level = 7;
-  CAF_CHECK_EQUAL(at(0, {swept(1, 0, 2), swept(1, 0, 2)}), 1);
-  pressed[""].is_urgent = true;
-  CAF_CHECK_EQUAL(at(1, {swept(1, 0, 2), swept(1, 0, 2)}), 0.5);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -9,7 +9,6 @@
 
 #include "caf/test/unit_test.hpp"
 #include "core/routing/log_state.hpp"
-#include "core/routing/membership/older_logs.hpp"
 
 using namespace kahuna;
 using namespace kahuna::routing;
@@ -19,7 +18,6 @@ namespace {
 // Three nodes share one log, and a fourth has come.
 struct fixture {
   fixture() {
-    map.level = map.noted_level = format_level_of_whole_logs;
     set_hosts(map, std::vector<partition_id>(map.partitions));
     map.members.push_back({map.next_node, "n4", "h:4"});
     ++map.next_node;
@@ -67,12 +65,6 @@ CAF_TEST(a member is replaced in one step and the guests stay) {
   for (const auto& held : map.placements) CAF_CHECK(held.voters == (std::vector{node_id{1}, node_id{2}, node_id{4}}));
 }
 
-CAF_TEST(older nodes dissolve the log first) {
-  map.level = format_level_of_whole_logs - 1;
-  replace_third();
-  CAF_CHECK_EQUAL(take_steps(), "1r 2r 3r 0 1 2 3 ");
-}
-
 CAF_TEST(a guest that has not joined moves by itself) {
   replace_third();
   wish.leaders[2] = {partition_id{2}, term_id{1}, no_node};
@@ -98,14 +90,6 @@ CAF_TEST(guests stay whose host is wanted) {
   }
   CAF_CHECK_EQUAL(returned, "23");
   CAF_CHECK(map.hosts == two);
-}
-
-CAF_TEST(a member that stays behind dissolves logs only among older nodes) {
-  const auto lags = [](const placement&) { return true; };
-  const auto one = hosts_of(map);
-  CAF_CHECK(hosts_for_older_nodes(map, one, lags) == one);
-  map.level = format_level_of_whole_logs - 1;
-  CAF_CHECK(hosts_for_older_nodes(map, one, lags) != one);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -247,15 +247,14 @@ CAF_TEST(one foreign node at the address of a member does not outvote this node)
   CAF_CHECK(!is_out(alone, {2, 3, 4}, true));
 }
 
-CAF_TEST(nodes of a new cluster wait for its format level for a limited time) {
+CAF_TEST(nodes of a new cluster wait for its first map for a limited time) {
   const instant start{std::chrono::seconds(100)};
-  level_wait wait;
-  CAF_CHECK(wait.holds(true, format_level_first, true, start));
-  CAF_CHECK(wait.holds(true, format_level_first, true, start + level_wait::timeout - std::chrono::milliseconds(1)));
-  CAF_CHECK(wait.holds(true, format_level_max, false, start + std::chrono::seconds(1)));
-  CAF_CHECK(!wait.holds(true, format_level_max, true, start + std::chrono::seconds(1)));
-  // A founder of an older release keeps the level.
-  CAF_CHECK(!wait.holds(true, format_level_first, true, start + level_wait::timeout));
+  formation_wait wait;
+  CAF_CHECK(wait.holds(true, false, true, start));
+  CAF_CHECK(wait.holds(true, false, true, start + formation_wait::timeout - std::chrono::milliseconds(1)));
+  CAF_CHECK(wait.holds(true, true, false, start + std::chrono::seconds(1)));
+  CAF_CHECK(!wait.holds(true, true, true, start + std::chrono::seconds(1)));
+  CAF_CHECK(!wait.holds(true, false, true, start + formation_wait::timeout));
   // A node that joins a cluster of old programs, or starts again, does not wait.
-  CAF_CHECK(!level_wait().holds(false, format_level_first, true, start));
+  CAF_CHECK(!formation_wait().holds(false, false, true, start));
 }

@@ -62,17 +62,6 @@ CAF_TEST(a scan is left to the caller only if it is alone) {
     if (found_in(text).lone_scan) CAF_ERROR(text);
 }
 
-CAF_TEST(forms that older nodes do not know need the newer level) {
-  const auto level_of = [](const char* text) { return kv::level_of(kv::transaction_request{{}, 1, 0, kv::script_step{text}}); };
-  for (const auto* text :
-       {"STRICT GET a", "LET x = 1s SET a 1", "LET x = 1 % 2 SET a 1", "ADD a 1", "REQUIRE l 1", "SET a 1 KEEPTTL",
-        "GET BY BUCKET q LIMIT 1", "RETURN key_of(v)", "RETURN concat(min(1, 2), [1, 2], 'c')"})
-    CAF_CHECK_EQUAL(level_of(text), 7);
-  for (const auto* text :
-       {"LET limit = 0x1d SET add limit", "RETURN concat(substring('a', 0, 1), [1, 2, 3][0])", "LET append = 1"})
-    CAF_CHECK_EQUAL(level_of(text), 6);
-}
-
 CAF_TEST(the search stops at the bounds) {
   std::string text;
   for (int i = 0; i < 1000; ++i) text += " GET k" + std::to_string(i);

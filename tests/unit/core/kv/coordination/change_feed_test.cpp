@@ -18,6 +18,7 @@
 #include "core/kv/txn/participant.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
+#include "tests/support/index_checks.hpp"
 
 using namespace kahuna;
 using namespace kahuna::kv;
@@ -29,11 +30,21 @@ constexpr std::uint64_t start_ms = 1'700'000'000'000;
 // The feed over a real store. The test replaces the partition core.
 struct feed_fixture : participant_host {
   explicit feed_fixture(const changes_limits& limits = {}) : bounds(limits) {
-    auto opened = persistence::data_store::open(std::make_shared<persistence::memory_store>(), partition_id{3},
-                                                [](const error& e) { CAF_FAIL(e.message); });
-    store = std::move(*opened);
     clock.tick(start_ms);
+    open_store();
+  }
+
+  void open_store() {
+    feed.reset();
+    store = *persistence::data_store::open(disk, partition_id{3}, [](const error& e) { CAF_FAIL(e.message); });
     feed = std::make_unique<change_feed>(*this, *store, transactions, ephemeral, participants, held, bounds);
+  }
+  // Begins again with the data as a release without the list of changes has left it.
+  void migrate() {
+    store->checkpoint({});
+    store->write_out();
+    testing::erase_changes(*disk);
+    open_store();
   }
 
   // --- services for the feed
@@ -178,6 +189,7 @@ struct feed_fixture : participant_host {
   }
 
   changes_limits bounds;
+  const std::shared_ptr<persistence::memory_store> disk = std::make_shared<persistence::memory_store>();
   std::unique_ptr<persistence::data_store> store;
   replicated_transactions transactions;
   hlc clock;
@@ -304,12 +316,10 @@ CAF_TEST(an expiry is told though nothing is written) {
 }
 
 CAF_TEST(the expiry of a key that is older than the list of changes is told) {
-  shared_format_level level(format_level_of_coordination - 1);
-  store->write_at(level);
   put("b/k", "1", 5'000);
   const auto last = put("k", "1");
   apply();
-  level.raise(format_level_of_coordination);
+  migrate();
   CAF_REQUIRE(!store->list_older_expiries());
   std::vector<std::uint64_t> watchers;
   for (const auto& [kind, name] : std::vector<std::pair<watched_kind, std::string>>{
@@ -320,16 +330,13 @@ CAF_TEST(the expiry of a key that is older than the list of changes is told) {
   CAF_REQUIRE(open != nullptr);
   apply();
   for (const auto watcher : watchers) CAF_CHECK_EQUAL(told(watcher), "expired b/k");
-  store->write_at(newest_format_level);
 }
 
 CAF_TEST(a watch waits until it is known when older keys expire) {
-  shared_format_level level(format_level_of_coordination - 1);
-  store->write_at(level);
   const auto last = put("k", "1", 5'000);
   for (int i = 0; i < 3'000; ++i) open->mutations.push_back({"many/" + std::to_string(i), open->mutations.front().version});
   apply();
-  level.raise(format_level_of_coordination);
+  migrate();
   const auto refused = ask_for(range_of(watched_kind::bucket, "many", last));
   CAF_REQUIRE(is_answered(refused));
   CAF_CHECK(std::get<error>(replies.at(refused)).code == errc::unavailable);
@@ -341,7 +348,6 @@ CAF_TEST(a watch waits until it is known when older keys expire) {
   sweep();
   apply();
   CAF_CHECK_EQUAL(answer(watcher).changes.size(), 3'000u);
-  store->write_at(newest_format_level);
 }
 
 CAF_TEST(an extended key expires at its new time) {

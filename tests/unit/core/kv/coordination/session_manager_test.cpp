@@ -213,12 +213,16 @@ CAF_TEST(lists tell which keys belong to a session) {
       marks += item.key.back() + std::string(item.is_of_session ? "s " : "- ");
     return marks;
   };
-  for (const auto written_at : {format_level_max, format_level{4}}) {
-    level = written_at;
+  for (const std::uint64_t written_at : {9, 4}) {
+    // The versions of format level 4 have no mark.
+    if (written_at == 4)
+      change_entry = [](write_batch& batch) {
+        for (auto& written : batch.mutations) written.version.is_of_session = false;
+      };
     for (const std::string key : {"a/1", "a/2", "a/3", "a/4"}) done(attach(key, "5", session(written_at)));
     done(add_request{.key = "a/2", .amount = 1});
     done(set("a/3", "6"));
-    done(extend_request{.key = "a/4", .expires_ms = 1'000'000});
+    done(extend_request{.key = "a/4", .expires = std::chrono::seconds(1'000)});
     done(set("a/5", "6"));
     CAF_CHECK_EQUAL(listed(), "1s 2s 3- 4s 5- ");
     // The next leader has read it from the log.
@@ -231,7 +235,7 @@ CAF_TEST(lists tell which keys belong to a session) {
     done(end(written_at));
     CAF_CHECK_EQUAL(listed(), "3- 5- ");
     // Older levels do not record it, and the session is gone.
-    if (written_at == format_level_max) CAF_CHECK_EQUAL(listed(moment), "1s 2s 3- 4s 5- ");
+    if (written_at == 9) CAF_CHECK_EQUAL(listed(moment), "1s 2s 3- 4s 5- ");
   }
 }
 

@@ -12,6 +12,7 @@
 #include "core/routing/history_rules.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
+#include "tests/support/index_checks.hpp"
 
 using namespace kahuna;
 using namespace kahuna::kv;
@@ -43,15 +44,13 @@ class counting_store final : public persistence::ordered_store {
 struct fixture {
   fixture() { open(); }
 
-  void open(format_level at = format_level_max) {
+  void open() {
     disk = std::make_shared<counting_store>();
-    level = std::make_unique<shared_format_level>(at);
     reopen();
   }
 
   void reopen() {
     store = std::move(*persistence::data_store::open(disk, partition_id{3}, [](const error& e) { CAF_FAIL(e.message); }));
-    store->write_at(*level);
   }
 
   void restart() {
@@ -83,7 +82,7 @@ struct fixture {
   void follow_horizons(history_sweep& sweep, std::uint64_t now_ms) {
     auto reports = sweep.progress();
     for (const auto& other : others) reports.push_back(other(horizons.kept_ms("")));
-    horizons.step(pressed, reports, format_level_max, instant(std::chrono::milliseconds(now_ms)));
+    horizons.step(pressed, reports, instant(std::chrono::milliseconds(now_ms)));
     routing::partition_room room{true, routing::disk_room::tight};
     for (const auto& [prefix, need] : pressed) {
       room.pressed[prefix] = horizons.kept_ms(prefix);
@@ -151,7 +150,6 @@ struct fixture {
   }
 
   std::shared_ptr<counting_store> disk;
-  std::unique_ptr<shared_format_level> level;
   std::unique_ptr<persistence::data_store> store;
   std::uint64_t held_from_ms = history_hold::nothing;
   replicated_transactions transactions;
@@ -329,9 +327,10 @@ CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
   write("redis#cursor:1", 0, 2000, 3000);
   write("z", 0, 2500);
   write("a", 1, 4000);
-  const auto rules_at = [](format_level at) { return routing::with_internal_rules({.rules = {{"redis", 0, 0}}}, at).rules; };
-  settle({}, 100'000, rules_at(8));
-  settle({}, 50'000, rules_at(9));
+  const routing::history_setting said{.rules = {{"redis", 0, 0}}};
+  const auto in_force = routing::with_internal_rules(said).rules;
+  settle({}, 100'000, said.rules);
+  settle({}, 50'000, in_force);
   CAF_CHECK_EQUAL(left(), "a1 a0 redis#cursor:10 z0 ");
   const auto watch = [&](std::string prefix) {
     return *evaluate(changes_request{.kind = watched_kind::prefix, .name = std::move(prefix)}, *store, timestamp{1}, timestamp_at(4000));
@@ -339,7 +338,7 @@ CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
   CAF_CHECK_EQUAL(watch("").changes.size(), 3u);
   CAF_CHECK_EQUAL(watch("redis#cursor:").changes.size(), 2u);
 
-  CAF_CHECK_EQUAL(settle({}, 100'000, rules_at(9)), 0u);
+  CAF_CHECK_EQUAL(settle({}, 100'000, in_force), 0u);
   CAF_CHECK_EQUAL(left(), "a1 a0 z0 ");
   CAF_CHECK_EQUAL(watch("").changes.size(), 3u);
   CAF_CHECK_EQUAL(watch("redis#cursor:").oldest, timestamp_at(3001));
@@ -350,12 +349,12 @@ CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
   CAF_CHECK_EQUAL(census.usage().at(0).since_ms, 0u);
 
   history_hold held;
-  held.on_rules(rules_at(9));
+  held.on_rules(in_force);
   held.hold(500);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis"), 500u);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis#cursor:"), history_hold::nothing);
   const routing::history_setting own{.rules = {{"redis#channel:", 0, hour}, {"redis#cursor:", 0, hour}}};
-  CAF_CHECK(routing::with_internal_rules(own, 9) == own);
+  CAF_CHECK(routing::with_internal_rules(own) == own);
 }
 
 CAF_TEST(a revision that jumps outnumbers all versions that it passes) {
@@ -570,8 +569,8 @@ CAF_TEST(what was lost stays known when rules come and go) {
 }
 
 CAF_TEST(history from before the list goes by one walk) {
-  for (const int written_at : {1, 3, 4, 7}) {
-    open(static_cast<format_level>(written_at));
+  for (const auto leave_as_older : {testing::erase_changes, testing::erase_index}) {
+    open();
     for (int r = 0; r < 3; ++r) write("a", r, 1000 * (r + 1));
     write("b", 0, 3000, 4000);
     write("c", 0, 3000, 200'000);
@@ -580,7 +579,10 @@ CAF_TEST(history from before the list goes by one walk) {
     older.removals = {{"a", 0, false}};
     older.collected_below_ms = 3500;
     apply(older);
-    level->raise(format_level_max);
+    store->checkpoint({});
+    store->write_out();
+    leave_as_older(*disk);
+    reopen();
     while (!store->has_all_expiries()) CAF_REQUIRE(!store->list_older_expiries());
     settle({0, 20'000}, 100'000);
     CAF_CHECK_EQUAL(left(), "a2 c0 ");
@@ -589,16 +591,6 @@ CAF_TEST(history from before the list goes by one walk) {
     settle({0, 20'000}, 300'000);
     CAF_CHECK_EQUAL(disk->walks, 0u);
     CAF_CHECK_EQUAL(left(), "a2 ");
-  }
-}
-
-CAF_TEST(history is removed while older nodes are left) {
-  for (const int at : {1, 7}) {
-    open(static_cast<format_level>(at));
-    for (int r = 0; r < 3; ++r) write("a", r, 1000 * (r + 1));
-    settle({0, 20'000}, 100'000);
-    CAF_CHECK_EQUAL(left(), "a2 ");
-    CAF_CHECK(store->scopes().empty() && store->collected_below_ms() == 3001);
   }
 }
 

@@ -262,28 +262,6 @@ CAF_TEST(add counts on from a whole number and from none and keeps the expiry) {
   }
 }
 
-CAF_TEST(what older nodes would miss a part of says so) {
-  const auto in_transaction = [](transaction_step step) { return transaction_request{{}, 1, 0, std::move(step)}; };
-  const std::vector<std::pair<operation, format_level>> table{
-      {set_request{.key = "k", .if_revision = 3}, 1},
-      {delete_request{.key = "k"}, 1},
-      {delete_request{.key = "k", .if_revision = 3}, 3},
-      {extend_request{.key = "k", .if_value = "v"}, 3},
-      {add_request{.key = "k"}, 3},
-      {in_transaction(delete_request{.key = "k"}), 1},
-      {in_transaction(delete_request{.key = "k", .if_value = "v"}), 3},
-      {in_transaction(several_step{{get_request{.key = "k"}, wanted_lock{.key = "k"}}}), 1},
-      {in_transaction(several_step{{get_request{.key = "k"}, add_request{.key = "k"}}}), 3},
-      {in_transaction(write_and_commit_step{{set_request{.key = "k"}, extend_request{.key = "k", .if_revision = 3}}}), 3},
-      {in_transaction(commit_step{}), 1},
-  };
-  for (const auto& [op, level] : table) CAF_CHECK_EQUAL(level_of(op), level);
-  const auto check_rows = []<class... Requests>(const std::variant<Requests...>*) {
-    CAF_CHECK(((level_of(operation(Requests{})) >= Requests::row.level) && ...));
-  };
-  check_rows(static_cast<const operation*>(nullptr));
-}
-
 CAF_TEST(a key expires at its millisecond and not before) {
   const auto v = live(0, "v", now_ms);
   CAF_CHECK(v.is_live(now_ms - 1));
@@ -319,8 +297,6 @@ CAF_TEST(bad requests are refused with a reason) {
   request = with_key("k");
   request.expires = std::chrono::hours(24 * 365);
   CAF_CHECK_EQUAL(reason_of(request), "fine");
-  request.expires = std::chrono::milliseconds(1);
-  CAF_CHECK_EQUAL(reason_of(request), "expires and expires_ms contradict each other; give one of them");
   CAF_CHECK(reason_of(set_request{.key = "k", .expires = std::chrono::milliseconds(-1)}).find("out of range") != std::string::npos);
   CAF_CHECK(reason_of(extend_request{.key = "k", .expires = std::chrono::hours(24 * 366 * 100)}).find("out of range") != std::string::npos);
 

@@ -88,7 +88,7 @@ CAF_TEST(an add that was applied is never said to have met no number) {
   const auto answer_to = [&](const write_result& result) { return repeated_answer(add, result); };
   const auto kept = answer_to({1, true, 4, at_ms(5), 12});
   CAF_CHECK_EQUAL(std::get<add_response>(kept).number, 12);
-  // As a node stores it that writes at format level 2.
+  // As format level 2 has stored it.
   CAF_CHECK(std::get<error>(answer_to({1, true, 4, at_ms(5)})).code == errc::timeout);
   CAF_CHECK(std::get<error>(answer_to({1, false, 4, {}})).code == errc::invalid_argument);
 }

@@ -62,7 +62,7 @@ struct fixture : partition_fixture {
       step(sweep{timestamp_at(wall)});
       commit();
       if (pressing.pressed.empty()) continue;
-      horizons.step({{"", {1, pressing.is_urgent}}}, core->background().sweep_progress(), format_level_max,
+      horizons.step({{"", {1, pressing.is_urgent}}}, core->background().sweep_progress(),
                     instant(std::chrono::milliseconds(wall)));
       pressing.pressed[""] = horizons.kept_ms("");
       step(pressing);

@@ -82,7 +82,7 @@ struct partition_fixture {
     core->check_invariants();
     for (const auto& batch : ready.proposals) {
       CAF_REQUIRE(ready.proposal_term == term);
-      uncommitted.push_back({term, log_index{0}, raft::entry_kind::command, messages::encode(*batch, level)});
+      uncommitted.push_back({term, log_index{0}, raft::entry_kind::command, encoded(*batch)});
     }
     keep_replies(std::move(ready.replies));
     if (leadership->wants_read()) reads.push_back(leadership->take_read().read_id);
@@ -209,7 +209,13 @@ struct partition_fixture {
   term_id term;
   log_index last;
   std::deque<raft::log_entry> uncommitted;
-  format_level level = format_level_max;  // that entries are written at
+  // Leaves out of each entry what an earlier release did not write.
+  std::function<void(write_batch&)> change_entry;
+
+  std::string encoded(write_batch batch) const {
+    if (change_entry) change_entry(batch);
+    return messages::encode(batch);
+  }
   std::map<std::uint64_t, operation_response> replies;
   std::vector<std::uint64_t> reads;
   std::vector<manager_news::question> questions;

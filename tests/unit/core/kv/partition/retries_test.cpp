@@ -87,7 +87,10 @@ CAF_TEST(a retry is recognized though a late clock has lengthened the first expi
 }
 
 CAF_TEST(an answer from before format level 6 is given to its retry) {
-  level = 5;
+  change_entry = [](write_batch& batch) {
+    for (auto& update : batch.windows)
+      for (auto& kept : update.results) kept.digest = 0;
+  };
   CAF_CHECK_EQUAL(done(set("a", "1"), 1, 5), "set r0");
   restart();
   CAF_CHECK_EQUAL(done(set("a", "1"), 1, 5), "set r0");
@@ -117,9 +120,6 @@ CAF_TEST(a second commit under one identity gets the first receipt and writes no
   restart(nothing_in_memory());
   const auto first = commit_with("first");
   CAF_CHECK(first.state == transaction_state::committed && !first.is_repeated);
-  // This node has not heard of the level at which the entry was written.
-  const shared_format_level older(5);
-  store->write_at(older);
   core->checkpoint();
   restart(nothing_in_memory());
   const auto second = commit_with("second");
@@ -200,14 +200,6 @@ CAF_TEST(an ephemeral retry is recognized after a pause of its leader) {
   wall += 600'000;
   done(ephemeral(set("other", "v")), 2, 1);
   CAF_CHECK_EQUAL(done(ephemeral(set("k", "v")), 1, 1), "set r0");
-}
-
-CAF_TEST(below format level 7 a leader forgets when its followers do) {
-  const shared_format_level older(6);
-  store->write_at(older);
-  CAF_CHECK_EQUAL(done(set("k", "v"), 1, 1), "set r0");
-  wall += 600'000;
-  CAF_CHECK_EQUAL(answer_to_retry(), "set r1");
 }
 
 CAF_TEST(no new client is refused under steady load and the window stops growing) {

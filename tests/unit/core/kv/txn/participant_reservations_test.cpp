@@ -43,17 +43,17 @@ struct fixture : participant_fixture {
 
 CAF_TEST_FIXTURE_SCOPE(participant_reservations_tests, fixture)
 
-CAF_TEST(a reservation of level 7 is answered with the versions once its entry is applied) {
+CAF_TEST(a reservation is answered with the versions once its entry is applied) {
   ask(expiring("k", "old", 1'000));
   commit();
-  const auto asked = demand(participant_reserve{{{.key = "absent"}, {.key = "k"}}});
+  const auto asked = reserve_all({"absent", "k"}, reserve_mode::promised);
   CAF_CHECK_EQUAL(outcome(asked), "none");
   CAF_CHECK_EQUAL(uncommitted.size(), 1u);
   commit();
   CAF_REQUIRE_EQUAL(outcome(asked), "yes");
   const auto verdict = said<vote>(asked);
-  const std::vector<std::optional<version>> expected{std::nullopt, store->latest("k")->value()};
-  CAF_CHECK(verdict.reserved == expected);
+  CAF_REQUIRE_EQUAL(verdict.found.size(), 2u);
+  CAF_CHECK(!verdict.found[0].newest && verdict.found[1].newest == store->latest("k")->value());
   CAF_CHECK_EQUAL(verdict.valid_until_ms, wall + 1'000);
   CAF_CHECK_EQUAL(outcome(reserve("k")), "unavailable");
 }
@@ -113,12 +113,6 @@ CAF_TEST(only a request that waits for an older transaction is stuck) {
     demand(participant_stop_waiting{true});
     CAF_CHECK_EQUAL(outcome(waiting), number == 1 ? "none" : "aborted");
   }
-}
-
-CAF_TEST(a reservation of level 7 does not wait) {
-  promise();
-  transaction_number = 2;
-  CAF_CHECK_EQUAL(outcome(demand(participant_reserve{{{.key = "k"}}})), "aborted");
 }
 
 CAF_TEST(no promise is made while a list has waited for two of them) {

@@ -13,20 +13,19 @@ namespace {
 struct fixture : transaction_manager_fixture {
   fixture() { header.locking = locking_mode::pessimistic; }
 
-  std::uint64_t begin(transaction_step whole, bool may_promise = true, format_level level = format_level_max) {
+  std::uint64_t begin(transaction_step whole, bool may_promise = true) {
     partition_request request;
     request.origin = request.sequence = ++origin;
     request.client = 7;
     request.may_promise = may_promise;
-    request.level = level;
     request.op = transaction_request{header, 1, 0, std::move(whole)};
     return send(std::move(request));
   }
   // Adds 1 to a key of each of the partitions 0 to 2.
-  std::uint64_t begin_adding(bool may_promise = true, format_level level = format_level_max) {
+  std::uint64_t begin_adding(bool may_promise = true) {
     return begin(
         run_and_commit_step{{add_request{.key = key_of(0)}, add_request{.key = key_of(1)}, add_request{.key = key_of(2)}}},
-        may_promise, level);
+        may_promise);
   }
   // Tells the coordinator that another transaction waits for the keys that this id holds.
   void hear_of(const txn::transaction_id& id, transaction_query what) {
@@ -210,28 +209,6 @@ CAF_TEST(an interactive step is one confirmed request for each partition) {
   CAF_CHECK_EQUAL(outcome(read), "done");
 }
 
-CAF_TEST(with older nodes locks ahead are taken one after the other in the order of names) {
-  const auto locked =
-      begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false, format_level_of_tried_locks - 1);
-  std::string last;
-  for (int i = 0; i < 3; ++i) {
-    CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
-    const auto request = answer_next<participant_read>(participant_response(read_answer{holding("50"), wall_ms}));
-    const auto& read = std::get<participant_read>(request.body);
-    CAF_CHECK(request.id == header.id && read.order != wait_order::out_of_order && std::exchange(last, read.key) < read.key);
-  }
-  CAF_CHECK_EQUAL(outcome(locked), "done");
-}
-
-CAF_TEST(older nodes are asked for one key after the other) {
-  begin_adding(true, format_level_of_queued_reservations - 1);
-  for (int i = 0; i < 3; ++i) {
-    CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
-    CAF_CHECK(answer_next<participant_read>(participant_response(read_answer{holding("50"), wall_ms})).id == header.id);
-  }
-  CAF_CHECK_EQUAL(asked_at<participant_prepare>(), "12");
-}
-
 CAF_TEST(a reservation that blocks a reader while it is stuck begins again without promises) {
   const auto whole = begin_adding();
   const auto reservation = grant("10");
@@ -365,15 +342,6 @@ CAF_TEST(a value is read only when a step needs it) {
   CAF_CHECK_EQUAL(std::get<get_response>(replies.at(ask(get_request{.key = key}))).value, "50");
 }
 
-CAF_TEST(a value that an older participant has sent unasked is not taken for absent) {
-  begin(exists_request{.key = key_of(1)}, false);
-  grant_until("");
-  number = 1;
-  const auto got = ask(get_request{.key = key_of(1)});
-  grant_until("");
-  CAF_CHECK_EQUAL(std::get<get_response>(replies.at(got)).value, "50");
-}
-
 CAF_TEST(a step stops reading once its answer is too large and asks for few keys after a full vote) {
   several_step gets;
   for (int i = 0; i < 100; ++i) gets.operations.emplace_back(get_request{.key = "b/" + std::to_string(i)});
@@ -413,7 +381,6 @@ CAF_TEST(reading the value of a held key leaves the next lock in order) {
   partition_request request;
   request.origin = ++origin;
   request.client = 7;
-  request.level = format_level_max;
   request.op = transaction_request{header, 2, heard, several_step{{get_request{.key = "b/a"}, set_request{.key = "b/z"}}}};
   send(std::move(request));
   CAF_REQUIRE_EQUAL(reads_asked().size(), 2u);
