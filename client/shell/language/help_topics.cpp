@@ -110,8 +110,8 @@ constexpr auto topic_rows = std::to_array<help_topic_row>({
      "Begin with status, which names what is wrong. The manual lists the causes of each symptom, and explains the "
      "messages in a node's log."},
     {"upgrades", "upgrading downgrade update", "operate/upgrades.html",
-     "Read the notes for your release, and make a backup. Then upgrade the nodes one at a time, and the clients "
-     "afterwards. You can go back as long as one member runs the old release."},
+     "Read the changelog, and make a backup. Then upgrade the nodes one at a time, and the clients "
+     "afterwards. A cluster older than 0.4.0 must be stopped as a whole instead."},
     {"zones", "region rack", "operate/zones.html",
      "A zone is a set of nodes that can fail together. Start each node with --zone NAME, and the cluster puts the "
      "replicas of each partition into different zones. status says whether a zone may fail."},
