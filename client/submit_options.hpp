@@ -22,7 +22,7 @@ struct request_origin {
 };
 
 struct submit_options {
-  std::chrono::milliseconds timeout{0};    // without the operation's wait at its node; 0: the client's timeout
+  std::chrono::milliseconds timeout{0};  // without the operation's wait at its node; 0: the client's timeout
   std::optional<request_origin> origin{};
 };
 

@@ -183,8 +183,7 @@ void running_node::implementation::wire() {
   settings->hosted = std::move(hosted);
   settings->open = [this](partition_id id, const routing::partition_map& map) {
     auto opened = open_replica(id, replica::beginning_of_added(map, member.self, id));
-    if (!opened)
-      actors::die(static_cast<actors::fatal_status>(opened.error().exit_status), opened.error().message);
+    if (!opened) actors::die(static_cast<actors::fatal_status>(opened.error().exit_status), opened.error().message);
     return std::move(opened.value());
   };
   settings->remember = [this](const routing::partition_map& newest) {

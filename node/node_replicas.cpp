@@ -38,8 +38,8 @@ persistence::write_behind_limits gathering_of(const config::memory_plan& memory,
 }  // namespace
 
 // Also called by the replica_host for new replicas.
-result<actors::hosted_replica, start_failure> running_node::implementation::open_replica(
-    partition_id id, const replica::beginning& first) {
+result<actors::hosted_replica, start_failure> running_node::implementation::open_replica(partition_id id,
+                                                                                         const replica::beginning& first) {
   const auto fatal = [this](const error& e) {
     const auto told = begin_anew_if_damaged(options, e);
     actors::die(actors::status_of(told), told.message);

@@ -45,7 +45,8 @@ std::optional<start_failure> running_node::implementation::start() {
   if (!inspected) return failure_of(inspected.error());
   auto& found = inspected.value();
   if (found && found->is_lifted) {
-    if (auto refusal = why_not_to_lift(*found, options.election_timeout_ms, choice)) return start_failure{2, options.data_dir + ": " + *refusal};
+    if (auto refusal = why_not_to_lift(*found, options.election_timeout_ms, choice))
+      return start_failure{2, options.data_dir + ": " + *refusal};
     events->write(severity::info, "migrating the data directory", {{"level", std::to_string(found->newest.level)}});
   }
   // A founder that was refused before it voted has a directory, but no data.

@@ -223,12 +223,14 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
     return answer(self, token, moment_in_future());
   if (!state.settings.level->is_formed()) {
     const bool is_led = state.routes.leaders().front().leader != no_node;
-    return answer(self, token,
-                  error{errc::unavailable, is_led ? "the cluster is still being formed; retry"
-                                                  : "partition 0 has no leader now; check that a majority of the nodes is running"});
+    return answer(
+        self, token,
+        error{errc::unavailable, is_led ? "the cluster is still being formed; retry"
+                                        : "partition 0 has no leader now; check that a majority of the nodes is running"});
   }
   // Every member understands the cluster's level, so no part of the request gets lost.
-  if (kv::level_of(request.op) > state.settings.level->get()) return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
+  if (kv::level_of(request.op) > state.settings.level->get())
+    return answer(self, token, kv::unknown_to("some of the cluster's nodes"));
   const auto way_found = state.routes.find(request.op, way, state.settings.self, state.settings.map);
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;

@@ -113,7 +113,9 @@ class ageing {
 
   void set(std::string key, std::uint64_t number, std::int64_t expires_ms, const ended& done) {
     prng dice(number);
-    ask(kv::set_request{.key = std::move(key), .value = random_value(dice, options_.value_bytes), .expires = std::chrono::milliseconds(expires_ms)},
+    ask(kv::set_request{.key = std::move(key),
+                        .value = random_value(dice, options_.value_bytes),
+                        .expires = std::chrono::milliseconds(expires_ms)},
         done, [](const auto&) { return true; });
   }
 

@@ -71,8 +71,7 @@ class connected_means final : public move_means {
         copy.space = asked.space;
         // Another run of this command may have opened the standby meanwhile.
         copy.if_absent = true;
-        if (key.expires_at_ms != 0)
-          copy.expires = std::chrono::milliseconds(std::max(key.expires_at_ms, now_ms + 1) - now_ms);
+        if (key.expires_at_ms != 0) copy.expires = std::chrono::milliseconds(std::max(key.expires_at_ms, now_ms + 1) - now_ms);
         has_more &= writes.submit(std::move(copy), bytes, [](const kv::operation_response&) {});
       }
     }

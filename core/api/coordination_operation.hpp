@@ -185,8 +185,7 @@ struct session_reference {
 // A set whose key is deleted with the session, unless a newer version was written.
 struct attach_request : set_request {
   using response_type = attach_response;
-  static constexpr operation_row row{
-      .name = "attach", .is_write = true, .adds_data = true};
+  static constexpr operation_row row{.name = "attach", .is_write = true, .adds_data = true};
 
   session_reference session{};
 

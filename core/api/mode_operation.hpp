@@ -41,9 +41,8 @@ struct backup_times {
   KAHUNA_FIELDS(backup_times, saved_until, saved_before)
 };
 
-// A verification compares the replicas of a partition as of one log entry. The stamp of that entry names it.
-//
-// How far one replica has come with a verification.
+// How far one replica has come with a verification, which compares the replicas of a partition as of one log entry. The stamp
+// of that entry names it.
 struct replica_digest {
   timestamp asked{};          // the newest verification in the entries that the replica has applied
   timestamp of{};             // the one that the other fields belong to; older than `asked`: the replica has missed that one
@@ -66,7 +65,6 @@ struct verification_result {
 
 // A standby is a cluster that stays `restoring`, while one client after another writes the newest backups into it. All its
 // partitions are marked, but only partition 0 has the other fields.
-//
 struct standby_state {
   bool is_standby = false;
   timestamp reached{};       // the moment of the last backup that was written completely; 0: there is none yet

@@ -9,11 +9,11 @@
 namespace kahuna::kv {
 
 struct operation_row {
-  std::string_view name;                    // in metrics and the shell; never changed
-  bool is_write = false;                    // can change one key; the answer has `is_done()`
-  bool adds_data = false;                   // writes a persistent value: refused by full disks
-  format_level level = format_level_min;    // the lowest of a cluster that may get it
-  bool is_claim = false;                    // can change a lock's holders; identified, so it may be repeated
+  std::string_view name;                  // in metrics and the shell; never changed
+  bool is_write = false;                  // can change one key; the answer has `is_done()`
+  bool adds_data = false;                 // writes a persistent value: refused by full disks
+  format_level level = format_level_min;  // the lowest of a cluster that may get it
+  bool is_claim = false;                  // can change a lock's holders; identified, so it may be repeated
 };
 
 }  // namespace kahuna::kv

@@ -76,8 +76,8 @@ struct log_entry {
 };
 
 struct compaction {
-  std::int64_t revision = -1;  // older ones can't be read; -1: all can
-  std::int64_t swept = 0;      // versions that were replaced up to this revision are removed
+  std::int64_t revision = -1;       // older ones can't be read; -1: all can
+  std::int64_t swept = 0;           // versions that were replaced up to this revision are removed
   std::uint64_t swept_changes = 0;  // of the next revision
 
   // The oldest revision of which nothing is removed.

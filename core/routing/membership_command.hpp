@@ -46,7 +46,7 @@ struct join_cluster {
   std::uint16_t port = 0;                 // that it listens on
   std::uint32_t election_timeout_ms = 0;  // is compared, so that a forgotten option is noticed
   bool is_rejoin = false;                 // a former member without its data joins under a new number
-  node_id known_as{};  // the name's number in the newest map that the node saw
+  node_id known_as{};                     // the name's number in the newest map that the node saw
 
   friend bool operator==(const join_cluster&, const join_cluster&) = default;
 

@@ -42,7 +42,8 @@ void statements::begin(opcode code, std::size_t name, const value& operand) {
   else if (code == opcode::begin_delete)
     request_ = kv::delete_request{.key = key, .space = space};
   else if (code == opcode::begin_extend)
-    request_ = kv::extend_request{.key = key, .space = space, .expires = std::chrono::milliseconds(expiry_for("EXTEND", operand))};
+    request_ =
+        kv::extend_request{.key = key, .space = space, .expires = std::chrono::milliseconds(expiry_for("EXTEND", operand))};
   else if (code == opcode::begin_add)
     request_ = kv::add_request{.key = key, .space = space, .amount = integer_for(meter_, "ADD", operand)};
   else

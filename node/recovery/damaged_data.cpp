@@ -76,8 +76,8 @@ std::string note_damage(const config::node_options& options, const std::string& 
 }
 
 std::optional<result<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
-                                                                       const std::optional<persistence::identity>& found,
-                                                                       const credentials_choice& choice, event_log& events) {
+                                                                 const std::optional<persistence::identity>& found,
+                                                                 const credentials_choice& choice, event_log& events) {
   const auto& directory = options.data_dir;
   auto note = persistence::data_directory::inspect_rejoin(directory);
   if (note.incarnation == 0) return std::nullopt;

@@ -30,8 +30,8 @@ std::string note_damage(const config::node_options& options, const std::string& 
 
 // For a start that has found this identity, or none. nullopt: nothing is noted, or the cluster needs the data.
 std::optional<result<membership, start_failure>> rejoin_if_noted(const config::node_options& options,
-                                                                       const std::optional<persistence::identity>& found,
-                                                                       const credentials_choice& choice, event_log& events);
+                                                                 const std::optional<persistence::identity>& found,
+                                                                 const credentials_choice& choice, event_log& events);
 
 // Replaces this process by a new one with the same arguments. For the cluster that is a crash: nothing that was acknowledged
 // is lost. `setting` is a further variable of its environment, as NAME=VALUE.

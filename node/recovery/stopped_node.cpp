@@ -74,8 +74,7 @@ result<std::unique_ptr<stopped_node>, start_failure> stopped_node::open(const st
   auto copy = persistence::directory_copy::make(data_dir);
   if (!copy) return failure_of(copy.error());
 
-  std::unique_ptr<stopped_node> opened(
-      new stopped_node(std::move(copy.value()), std::move(*identity)));
+  std::unique_ptr<stopped_node> opened(new stopped_node(std::move(copy.value()), std::move(*identity)));
   auto access = persistence::data_directory::inspect_access(opened->copy_->path());
   if (!access) return failure_of(access.error());
   opened->access_ = std::move(access.value());

@@ -57,7 +57,7 @@ struct index_progress {
   // The place in the list of changes before which expiries were checked.
   timestamp expiry_stamp{};
   std::string expiry_key{};
-  timestamp applied{};  // when this was stored
+  timestamp applied{};                       // when this was stored
   bool is_full = false;                      // stored as false only at format level 8 (migration/lift.hpp)
   std::optional<std::string> filled_upto{};  // nullopt: all keys
 

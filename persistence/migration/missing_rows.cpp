@@ -20,8 +20,8 @@ void data_store::begin_list_at_rest() {
   if (!changes_.has_begun() && applied_.stamp != timestamp{}) begin_list();
 }
 
-// If only the cluster's own keys exist, which are never watched, the list misses nothing. History that was collected is known by
-// its time.
+// If only the cluster's own keys exist, which are never watched, the list misses nothing. History that was collected is known
+// by its time.
 void data_store::begin_list() {
   const auto is_missing_some = [&] {
     const waiting_reads waiting;

@@ -76,7 +76,9 @@ void serve_set(const backend_pointer& cluster, set_request asked, answered<write
 
 void serve_extend(const backend_pointer& cluster, extend_request asked, answered<write_answer> done) {
   if (auto why = refusal_of<write_answer>(asked)) return done(std::move(*why));
-  kv::extend_request extend{.key = std::move(asked.key.value), .space = space_of(asked.space), .expires = std::chrono::milliseconds(asked.expires_ms)};
+  kv::extend_request extend{.key = std::move(asked.key.value),
+                            .space = space_of(asked.space),
+                            .expires = std::chrono::milliseconds(asked.expires_ms)};
   ask_for(cluster, asked, std::move(extend), done,
           [done](const kv::extend_response& told) { done(changed(told, key_outcome::extended)); });
 }

@@ -32,9 +32,7 @@ struct node : actor_node {
 };
 
 struct fixture : test_coordinator_fixture<> {
-  fixture() {
-    map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}, {"n3", "h:3"}}, 1, 3);
-  }
+  fixture() { map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}, {"n3", "h:3"}}, 1, 3); }
 
   ~fixture() override {
     is_ending = true;

@@ -5,9 +5,7 @@
 
 namespace kahuna::testing {
 
-bool node::confirms_reads() const {
-  return board_.w.options.reads == raft::read_mode::read_index;
-}
+bool node::confirms_reads() const { return board_.w.options.reads == raft::read_mode::read_index; }
 
 void node::confirm(raft::leadership_rounds::reads_of reads) {
   for (const auto& read : reads.reads) board_.watch.read_came(id(), reads.led, read);

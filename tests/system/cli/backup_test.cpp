@@ -35,9 +35,7 @@ namespace {
 struct served {
   explicit served(cluster_options options) : nodes(std::move(options)) { start(); }
 
-  void start() {
-    nodes.start_all_and_wait();
-  }
+  void start() { nodes.start_all_and_wait(); }
 
   // Returns what was said, without times.
   std::string cli(std::vector<std::string> arguments, const std::string& input = "", int expected = 0) {

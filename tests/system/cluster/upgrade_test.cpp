@@ -150,8 +150,9 @@ void check_upgrade(int level) {
   // A retry at another release gets the answer of the first attempt.
   for (const int first : {1, 3}) {
     const auto key = "retried/" + std::to_string(first);
-    const auto order = "-H 'Kahuna-Request: client=a" + std::to_string(first) + R"(, number=1' -d '{"operations":[{"op":"add","key":")" +
-                       key + R"(","value":1}]}' h/v1/transaction?timeout=60s)";
+    const auto order = "-H 'Kahuna-Request: client=a" + std::to_string(first) +
+                       R"(, number=1' -d '{"operations":[{"op":"add","key":")" + key +
+                       R"(","value":1}]}' h/v1/transaction?timeout=60s)";
     const auto answer = curl(nodes.http_port(first), order);
     CAF_CHECK_EQUAL(answer.status, 200);
     CAF_CHECK_EQUAL(curl(nodes.http_port(4 - first), order).body, answer.body);
@@ -270,7 +271,8 @@ void check_released_client(int level) {
   // Steps are repeated at the next leader, which compares their digests and those of their answers.
   std::string counting;
   for (int i = 0; i < 200; ++i) counting += "add plain 1\natomic 'add whole 1' 'get plain'\n";
-  const std::vector<std::string> patient{old + "/kahuna-cli", "-c", nodes.endpoint(1) + ',' + nodes.endpoint(2), "--timeout", "60000"};
+  const std::vector<std::string> patient{old + "/kahuna-cli", "-c", nodes.endpoint(1) + ',' + nodes.endpoint(2), "--timeout",
+                                         "60000"};
   std::atomic<bool> is_over{false};
   int rounds = 0;
   auto failures = std::async(std::launch::async, [&] {

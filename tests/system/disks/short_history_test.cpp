@@ -38,7 +38,8 @@ CAF_TEST(sessions give way before a write is refused and the configuration keeps
   auto due = steady_clock::now();
   for (int i = 0; i < sessions; ++i) {
     if (i % 400 == 0) CAF_REQUIRE(user.set(set_of("config/limit", std::to_string(i))).has_value());
-    const auto written = user.set({.key = "session:" + std::to_string(i), .value = value, .expires = std::chrono::milliseconds(1'000)});
+    const auto written =
+        user.set({.key = "session:" + std::to_string(i), .value = value, .expires = std::chrono::milliseconds(1'000)});
     if (!written) CAF_FAIL("session " << i << ": " << written.error().message);
     // History gives way only after pauses, so time that a busy machine has lost must not be made up for in a burst.
     due = std::max(due + milliseconds(20), steady_clock::now() - milliseconds(1'000));

@@ -244,7 +244,10 @@ std::vector<std::pair<std::string, make_operation>> single_operations() {
       {"delete", [](const asking& a) { return kv::delete_request{.key = a.key}; }},
       {"delete-cmp", [](const asking& a) { return kv::delete_request{.key = a.key, .if_value = "guess"}; }},
       {"extend", [](const asking& a) { return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000)}; }},
-      {"extend-cmp", [](const asking& a) { return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000), .if_value = "guess"}; }},
+      {"extend-cmp",
+       [](const asking& a) {
+         return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000), .if_value = "guess"};
+       }},
       {"get_by_bucket", [](const asking&) { return kv::get_by_bucket_request{.bucket = "t/b"}; }},
       {"get_by_bucket-above", [](const asking&) { return kv::get_by_bucket_request{.bucket = "u"}; }},
       {"scan_by_prefix", [](const asking&) { return kv::scan_by_prefix_request{.prefix = "t/"}; }},
@@ -300,7 +303,9 @@ std::vector<std::pair<std::string, make_step>> steps() {
   const auto get = [](const asking& a) { return kv::get_request{.key = a.key}; };
   const auto exists = [](const asking& a) { return kv::exists_request{.key = a.key}; };
   const auto erase = [](const asking& a) { return kv::delete_request{.key = a.key}; };
-  const auto extend = [](const asking& a) { return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000)}; };
+  const auto extend = [](const asking& a) {
+    return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000)};
+  };
   const auto add = [](const asking& a) { return kv::add_request{.key = a.key}; };
   const auto lock = [](kv::lock_demand demand) {
     return [=](const asking& a) { return kv::wanted_lock{.key = a.key, .lock = demand}; };

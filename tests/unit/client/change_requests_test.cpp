@@ -26,9 +26,7 @@ struct fixture {
                    "; ";
         });
   }
-  std::size_t due(node_slot slot = 0) {
-    return changes.take_due(slot, now).size();
-  }
+  std::size_t due(node_slot slot = 0) { return changes.take_due(slot, now).size(); }
   void refuse(std::uint64_t token, errc code, node_slot slot = 0) { changes.reply_came(slot, token, error{code, "why"}, now); }
   void answer(std::uint64_t token) {
     messages::access_reply reply{token, std::nullopt, {}};

@@ -202,12 +202,14 @@ CAF_TEST(programs older than the previous release are told to upgrade) {
     const auto verdict = check_hello(older, {map, node_id{1}});
     CAF_REQUIRE(!verdict.has_value());
     CAF_CHECK(verdict.error().is_final);
-    CAF_CHECK(verdict.error().reason.message.ends_with("is older than release 0.4.0, which is the oldest that the cluster serves; upgrade it"));
+    CAF_CHECK(verdict.error().reason.message.ends_with(
+        "is older than release 0.4.0, which is the oldest that the cluster serves; upgrade it"));
   }
 }
 
 CAF_TEST(the refusal of an older node is given its remedy) {
-  const refusal said{{errc::invalid_argument, "no common protocol version: this node speaks 1 to 8, the other side 9 to 9"}, true};
+  const refusal said{{errc::invalid_argument, "no common protocol version: this node speaks 1 to 8, the other side 9 to 9"},
+                     true};
   CAF_CHECK(is_by_outdated_node(said));
   CAF_CHECK(explained(said).message.ends_with("upgrade the nodes first"));
   const auto other = refusal_of_lost_data("n1");

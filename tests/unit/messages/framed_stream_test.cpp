@@ -202,7 +202,7 @@ CAF_TEST(a large frame is sent in parts and others are sent between them) {
       from.protect(std::make_unique<masking_channel>());
       to.protect(std::make_unique<masking_channel>());
     }
-      std::uint64_t pings = 0;
+    std::uint64_t pings = 0;
     from.begin_large(frame_kind::client_replies, large_replies());
     CAF_CHECK(exchange_large(from, to, pings) == encode(*large_replies()));
     CAF_CHECK_EQUAL(pings, 4u);

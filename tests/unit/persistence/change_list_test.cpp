@@ -446,7 +446,8 @@ CAF_TEST(after any crash each true expiry is listed and void rows are removed) {
 namespace {
 
 // Opens the data again, as a release without the list has left it.
-void migrate(std::unique_ptr<data_store>& store, const std::shared_ptr<memory_store>& disk, const write_behind_limits& limits = {}) {
+void migrate(std::unique_ptr<data_store>& store, const std::shared_ptr<memory_store>& disk,
+             const write_behind_limits& limits = {}) {
   store->checkpoint({});
   store->write_out();
   testing::erase_changes(*disk);

@@ -12,15 +12,16 @@ constexpr std::int64_t short_life_ms = 60;
 void expiry_client::begin_work() {
   is_idle_ = false;
   key_ = "expiring-" + std::to_string(id_) + '-' + std::to_string(++keys_made_);
-  ask(kv::set_request{.key = key_, .value = "v", .expires = std::chrono::milliseconds(short_life_ms)}, expiry_patience_us, [this](const outcome& o) {
-    if (!o.response || !std::holds_alternative<kv::set_response>(*o.response)) return rest();
-    open_parts_ = 2;
-    board_.w.at(board_.w.draw(0, short_life_ms * 1'000), [this] {
-      ask(kv::extend_request{.key = key_, .expires = std::chrono::milliseconds(10 * short_life_ms)}, expiry_patience_us,
-          [this](const outcome&) { end_part(); });
-      read(6, false);
-    });
-  });
+  ask(kv::set_request{.key = key_, .value = "v", .expires = std::chrono::milliseconds(short_life_ms)}, expiry_patience_us,
+      [this](const outcome& o) {
+        if (!o.response || !std::holds_alternative<kv::set_response>(*o.response)) return rest();
+        open_parts_ = 2;
+        board_.w.at(board_.w.draw(0, short_life_ms * 1'000), [this] {
+          ask(kv::extend_request{.key = key_, .expires = std::chrono::milliseconds(10 * short_life_ms)}, expiry_patience_us,
+              [this](const outcome&) { end_part(); });
+          read(6, false);
+        });
+      });
 }
 
 void expiry_client::read(int times, bool was_gone) {

@@ -16,8 +16,8 @@ void lock_client::begin_work() {
   key_ = "lock" + std::to_string(id_) + '-' + std::to_string(next_lock_++);
   length_us_ = board_.w.draw(300, 4'000) * ms;
   asked_at_ = board_.w.now();
-  ask(kv::set_request{.key = key_, .value = "held", .if_absent = true, .expires = std::chrono::milliseconds(length_us_ / ms)}, patience_us,
-      [this, asked_ms = static_cast<std::int64_t>(wall_ms())](const outcome& o) {
+  ask(kv::set_request{.key = key_, .value = "held", .if_absent = true, .expires = std::chrono::milliseconds(length_us_ / ms)},
+      patience_us, [this, asked_ms = static_cast<std::int64_t>(wall_ms())](const outcome& o) {
         const auto* set = o.response ? std::get_if<kv::set_response>(&*o.response) : nullptr;
         if (set == nullptr) return rest();
         if (!set->is_set) throw violation("lock " + key_ + " is held, although only its client asks for it");

@@ -84,7 +84,8 @@ void watch_client::write() {
   else if (kind < 4)
     op = kv::extend_request{.key = key, .expires = std::chrono::milliseconds(length_ms)};
   else
-    op = kv::set_request{.key = key, .value = std::to_string(w.now()), .expires = std::chrono::milliseconds(kind < 8 ? length_ms : 0)};
+    op = kv::set_request{
+        .key = key, .value = std::to_string(w.now()), .expires = std::chrono::milliseconds(kind < 8 ? length_ms : 0)};
   ask(std::move(op), timeout_of_watch_us, [this](const outcome&) { rest(); });
 }
 

@@ -64,7 +64,8 @@ CAF_TEST(wrong arguments of a script are refused with their place) {
 
 CAF_TEST(atomic takes operations on single keys) {
   const auto said = statement_in(parse_words({"atomic", "add a -5 min 0", "eset b 'x y' ex 3600"}));
-  const kv::set_request set{.key = "b", .value = "x y", .space = kv::durability::ephemeral, .expires = std::chrono::milliseconds(3600)};
+  const kv::set_request set{
+      .key = "b", .value = "x y", .space = kv::durability::ephemeral, .expires = std::chrono::milliseconds(3600)};
   CAF_CHECK((said.what == kv::command(kv::atomic_command{{kv::add_request{.key = "a", .amount = -5, .min = 0}, set}})));
   CAF_CHECK(!said.doubt.empty());
   CAF_CHECK_EQUAL(mistake_in("atomic get a"), "8: expected a command in quotes, such as \"add a 1\", found get");

@@ -19,19 +19,20 @@ transaction_request step_of(transaction_step step, std::uint32_t number = 2, std
 
 // Leaders of different releases compare digests, so these numbers never change.
 CAF_TEST(digests are the same in every release) {
-  const std::vector<operation> samples{set_request{.key = "k", .value = "v", .if_revision = 3, .expires = std::chrono::milliseconds(5)},
-                                       delete_request{.key = "k", .if_value = "v"},
-                                       extend_request{.key = "k", .expires = std::chrono::milliseconds(5)},
-                                       add_request{.key = "k", .amount = -5, .max = 3},
-                                       attach_request{{.key = "k", .value = "v"}, {7, 1000, {}}},
-                                       release_request{lock_key("l"), timestamp{9}},
-                                       relock_request{lock_key("l"), timestamp{9}, 5},
-                                       mode_request{partition_id{1}, partition_mode::read_only},
-                                       etcd_write_request{etcd_method::put, "m"},
-                                       restore_request{{{.key = "k", .value = "v"}}},
-                                       step_of(commit_step{}),
-                                       step_of(write_and_commit_step{{set_request{.key = "k"}}}),
-                                       step_of(commit_with_receipt{"r"})};
+  const std::vector<operation> samples{
+      set_request{.key = "k", .value = "v", .if_revision = 3, .expires = std::chrono::milliseconds(5)},
+      delete_request{.key = "k", .if_value = "v"},
+      extend_request{.key = "k", .expires = std::chrono::milliseconds(5)},
+      add_request{.key = "k", .amount = -5, .max = 3},
+      attach_request{{.key = "k", .value = "v"}, {7, 1000, {}}},
+      release_request{lock_key("l"), timestamp{9}},
+      relock_request{lock_key("l"), timestamp{9}, 5},
+      mode_request{partition_id{1}, partition_mode::read_only},
+      etcd_write_request{etcd_method::put, "m"},
+      restore_request{{{.key = "k", .value = "v"}}},
+      step_of(commit_step{}),
+      step_of(write_and_commit_step{{set_request{.key = "k"}}}),
+      step_of(commit_with_receipt{"r"})};
   std::string digests;
   for (const auto& sample : samples) digests += std::to_string(digest_of(sample)) + ' ';
   CAF_CHECK_EQUAL(digests,

@@ -150,7 +150,8 @@ CAF_TEST(a transaction is read whole or not at all) {
   const auto steps = steps_of(order->operations);
   CAF_REQUIRE_EQUAL(steps.size(), 3u);
   const auto& set = std::get<kv::set_request>(std::get<kv::several_step>(steps[0]).operations[0]);
-  CAF_CHECK((set == kv::set_request{.key = "a", .value = "1", .if_revision = -1, .expires = std::chrono::milliseconds(30'000)}));
+  CAF_CHECK(
+      (set == kv::set_request{.key = "a", .value = "1", .if_revision = -1, .expires = std::chrono::milliseconds(30'000)}));
   CAF_CHECK((std::get<kv::require_request>(steps[1]) == kv::require_request{kv::lock_key("l"), timestamp{300}}));
   const auto& add = std::get<kv::add_request>(std::get<kv::several_step>(steps[2]).operations[0]);
   CAF_CHECK((add == kv::add_request{.key = "\xFF", .space = kv::durability::ephemeral, .amount = 5, .max = 9, .min = -1}));

@@ -224,7 +224,8 @@ CAF_TEST(a restored value has its own expiry and no revision from before) {
   wall += 5'001;
   CAF_CHECK_EQUAL(done(get("b")), "not found");
   CAF_CHECK_EQUAL(done(ephemeral(set_request{.key = "a", .restored = restored_version{}})), "invalid_argument");
-  CAF_CHECK_EQUAL(done(set_request{.key = "a", .expires = std::chrono::milliseconds(5), .restored = restored_version{}}), "invalid_argument");
+  CAF_CHECK_EQUAL(done(set_request{.key = "a", .expires = std::chrono::milliseconds(5), .restored = restored_version{}}),
+                  "invalid_argument");
   CAF_CHECK_EQUAL(restored("a", -1, 0), "invalid_argument");
 }
 
