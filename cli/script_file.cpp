@@ -25,7 +25,8 @@ result<std::string> script_text_in(std::streambuf& source, const std::string& na
   text.resize(static_cast<std::size_t>(decoded.sgetn(text.data(), static_cast<std::streamsize>(text.size()))));
   const auto wrong = [&](const std::string& why) { return error{errc::invalid_argument, name + why}; };
   if (text.size() > kv::script_text_bytes_max)
-    return wrong(" has more than " + std::to_string(kv::script_text_bytes_max) + " bytes; shorten the script, and pass long values as parameters");
+    return wrong(" has more than " + std::to_string(kv::script_text_bytes_max) +
+                 " bytes; shorten the script, and pass long values as parameters");
   if (decoded.is_broken()) return wrong(broken_utf16);
   if (!is_utf8_text(text)) return wrong(not_utf8_text);
   // A comment would hide the rest of the script.

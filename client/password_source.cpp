@@ -48,7 +48,8 @@ result<std::string> read_password() {
   password.resize(std::fread(password.data(), 1, password.size(), file.get()));
   if (std::ferror(file.get()) != 0) return wrong(path, " can't be read");
   if (password.size() == password_bytes_max) return wrong(path, " is too long");
-  if (!is_utf8_text(password)) return error{errc::invalid_argument, std::string("KAHUNA_PASSWORD_FILE: ") + path + not_utf8_text};
+  if (!is_utf8_text(password))
+    return error{errc::invalid_argument, std::string("KAHUNA_PASSWORD_FILE: ") + path + not_utf8_text};
   if (auto secret = secret_on_first_line(password)) return std::move(*secret);
   if (password.ends_with('\n')) password.pop_back();
   if (password.ends_with('\r')) password.pop_back();

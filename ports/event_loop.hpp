@@ -85,8 +85,8 @@ class event_loop final : public executor {
   event_loop& first_;  // has the workers
   event_log& events_;
   owned_descriptor epoll_;
-  owned_descriptor bell_;                 // readable when something was posted
-  owned_descriptor alarm_;                // readable when the first timer is due
+  owned_descriptor bell_;    // readable when something was posted
+  owned_descriptor alarm_;   // readable when the first timer is due
   bool is_stopped_ = false;  // no other thread runs by then
   handler handles_;
   std::shared_ptr<plan> plan_ = std::make_shared<plan>();  // shared, since timers may outlive the loop

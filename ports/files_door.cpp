@@ -33,9 +33,7 @@ std::string_view type_of_file(std::string_view path) {
   return "application/octet-stream";
 }
 
-std::string tag_of_file(std::string_view bytes) {
-  return formatted("\"{:016x}\"", std::hash<std::string_view>()(bytes));
-}
+std::string tag_of_file(std::string_view bytes) { return formatted("\"{:016x}\"", std::hash<std::string_view>()(bytes)); }
 
 void answer_file(exchange& asking, const served_file& file, std::string_view policy) {
   fields head{{"ETag", file.tag},

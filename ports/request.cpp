@@ -9,7 +9,8 @@
 namespace kahuna::ports {
 
 bool is_same_name(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return absl::ascii_tolower(x) == absl::ascii_tolower(y); });
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
+                    [](char x, char y) { return absl::ascii_tolower(x) == absl::ascii_tolower(y); });
 }
 
 void fields::add(std::string name, std::string value) {

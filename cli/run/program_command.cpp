@@ -57,7 +57,7 @@ bool takes_program(const std::vector<std::string>& words) {
 }
 
 std::expected<program_command, std::string> read_program(const std::vector<std::string>& given,
-                                                        std::vector<std::string> program) {
+                                                         std::vector<std::string> program) {
   program_command order;
   if (program.empty() || program.front().empty()) return std::unexpected("expected a command after --");
   order.words = std::move(program);

@@ -31,6 +31,6 @@ bool takes_program(const std::vector<std::string>& words);
 
 // Returns the order, or an error message. Requires takes_program().
 std::expected<program_command, std::string> read_program(const std::vector<std::string>& words,
-                                                        std::vector<std::string> program);
+                                                         std::vector<std::string> program);
 
 }  // namespace kahuna::cli

@@ -218,7 +218,8 @@ std::expected<move_command, std::string> read_move_arguments(const std::vector<s
   }
 }
 
-std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(const std::vector<std::string>& words) {
+std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(
+    const std::vector<std::string>& words) {
   backup_reader reader(words);
   try {
     if (words.front() == "backup") return reader.read_backup();

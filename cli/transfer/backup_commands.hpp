@@ -66,7 +66,8 @@ std::expected<move_command, std::string> read_move_arguments(const std::vector<s
 transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order);
 
 // Returns the order, or an error message. Requires that the first word is `backup` or `restore`. Pure, except for the clock.
-std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(const std::vector<std::string>& words);
+std::expected<std::variant<backup_command, restore_command>, std::string> read_backup_arguments(
+    const std::vector<std::string>& words);
 
 transfer_report run_backup(client::client& connection, const backup_command& order);
 transfer_report run_restore(client::client& connection, const restore_command& order);

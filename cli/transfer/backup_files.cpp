@@ -110,7 +110,7 @@ bool is_stream(const std::string& place) {
 result<std::vector<backup::archived_file>> read_stream(const std::string& place) {
   const auto name = place == "-" ? "standard input" : place;
   const owned_descriptor opened(place == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                                      : ::open(place.c_str(), O_RDONLY | O_NOCTTY | O_CLOEXEC));
+                                             : ::open(place.c_str(), O_RDONLY | O_NOCTTY | O_CLOEXEC));
   if (opened < 0) return unreadable(name);
   if (::isatty(opened) == 1)
     return error{errc::invalid_argument, escape_text(name) + " is a terminal; pipe a backup into this command, or name a file"};

@@ -28,11 +28,12 @@ std::optional<line_mistake> whole_export_check::take(const key_line& line) {
 std::expected<export_mark, std::string> whole_export_check::finish() const {
   if (!last_) return std::unexpected("the file has no keys; to delete all keys with a prefix: kahuna-cli delete by prefix");
   if (!mark_)
-    return std::unexpected("the file does not end like a whole export: it was cut short, or written by an old release; import it "
-           "without exact, which deletes nothing");
+    return std::unexpected(
+        "the file does not end like a whole export: it was cut short, or written by an old release; import it "
+        "without exact, which deletes nothing");
   if (mark_->keys != keys_)
     return std::unexpected("the export had " + with_commas(mark_->keys) + " keys, and the file has " + with_commas(keys_) +
-           "; import it without exact, which deletes nothing");
+                           "; import it without exact, which deletes nothing");
   return *mark_;
 }
 

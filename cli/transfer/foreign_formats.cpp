@@ -57,8 +57,9 @@ line_mistake why_no_object(std::string_view line, const json::flaw& wrong) {
   if (auto mistake = why_no_text(line, true); !mistake.message.empty()) return mistake;
   const auto content = stripped(line);
   if (content.starts_with('[') && wrong.kind == json::flaw_kind::syntax) return why_no_array();
-  if (!content.starts_with('{') && !content.starts_with('[')) return {0, "not a JSON object; each line must be one, such as {\"key\":\"a\",\"value\":\"1\"}" +
-   if_whole_file("in another format", "env, csv, json, consul or etcd")};
+  if (!content.starts_with('{') && !content.starts_with('['))
+    return {0, "not a JSON object; each line must be one, such as {\"key\":\"a\",\"value\":\"1\"}" +
+                   if_whole_file("in another format", "env, csv, json, consul or etcd")};
   const auto column = json::column_of(line, wrong.at);
   if (wrong.kind == json::flaw_kind::too_many) return why_no_key({});
   if (wrong.kind != json::flaw_kind::syntax) return {column, wrong.message};

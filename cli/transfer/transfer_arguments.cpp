@@ -65,11 +65,13 @@ class import_reader {
       if (auto wrong = read_option(words_[at_++])) return std::unexpected(std::move(*wrong));
     if (auto wrong = check_reading()) return std::unexpected(std::move(*wrong));
     if (order_.is_exact && (order_.is_only_absent || order_.from_line != 1))
-      return std::unexpected(std::string("exact compares all keys, so it cannot be combined with ") + (order_.is_only_absent ? "nx" : "from"));
+      return std::unexpected(std::string("exact compares all keys, so it cannot be combined with ") +
+                             (order_.is_only_absent ? "nx" : "from"));
     if (order_.is_confirmed && !order_.is_exact)
-      return std::unexpected(order_.path == "exact"
-                 ? std::string("name the file before exact: import FILE exact yes, or import - exact yes for standard input")
-                 : std::string("yes is only for exact"));
+      return std::unexpected(
+          order_.path == "exact"
+              ? std::string("name the file before exact: import FILE exact yes, or import - exact yes for standard input")
+              : std::string("yes is only for exact"));
     return std::move(order_);
   }
 

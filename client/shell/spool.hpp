@@ -19,7 +19,6 @@ class spool {
  public:
   static constexpr std::size_t held_bytes_max = 2 << 20;
 
-
   // Error: unavailable, if the file cannot be written. The spool is then of no further use.
   std::optional<error> append(std::string_view bytes);
   std::uint64_t size() const { return file_bytes_ + held_.size(); }

@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/text/hex.hpp"
 #include "core/base/text/json_escapes.hpp"
 
 namespace kahuna::json {
@@ -16,17 +15,17 @@ inline constexpr std::string_view escape_letters = "\"\\bfnrt";
 
 // Appends the text without quotes around it. Requires UTF-8, in which another byte follows 0xC2.
 inline void append_escaped(std::string& out, std::string_view text) {
+  constexpr std::string_view digits = "0123456789abcdef";  // write_hex() would take half as long again
   const auto is_escaped = [](const char& c) { return begins_control(c, c == '\xc2' ? (&c)[1] : c) || c == '"' || c == '\\'; };
   for (const auto* plain = text.begin();;) {
     const auto* next = std::find_if(plain, text.end(), is_escaped);
     out.append(plain, next);
     if (next == text.end()) return;
-    if (*next == '\xc2') ++next;
-    char escape[] = {'\\', 'u', '0', '0', 0, 0};
+    const auto code = static_cast<unsigned char>(*next == '\xc2' ? *++next : *next);
     if (const auto known = named_characters.find(*next); known != std::string_view::npos)
       out += {'\\', escape_letters[known]};
     else
-      out.append(escape, write_hex({next, 1}, escape + 4));
+      out += {'\\', 'u', '0', '0', digits[code >> 4], digits[code & 15]};
     plain = next + 1;
   }
 }

@@ -93,7 +93,8 @@ class audit_log::file {
       return error{errc::invalid_argument, path_ + ": " + why + "; choose another --audit-log"};
     };
     // Opening a pipe must not wait for its reader.
-    owned_descriptor opened(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY, S_IRUSR | S_IWUSR));
+    owned_descriptor opened(
+        ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY, S_IRUSR | S_IWUSR));
     if (opened < 0) return wrong(std::string("can't be written: ") + std::strerror(errno));
     struct stat found{};
     if (::fstat(opened, &found) != 0 || !S_ISREG(found.st_mode)) return wrong("is not a file");

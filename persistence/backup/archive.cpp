@@ -293,7 +293,8 @@ std::vector<std::size_t> archive::outdated(std::uint64_t now_ms, std::uint64_t k
 }
 
 std::string name_of(const file_head& head) {
-  return formatted("{}.{:03}Z.{}{}", date_of(head.as_of, "%Y%m%dT%H%M%S"), unix_ms(head.as_of) % 1000, to_string(head.kind), file_ending);
+  return formatted("{}.{:03}Z.{}{}", date_of(head.as_of, "%Y%m%dT%H%M%S"), unix_ms(head.as_of) % 1000, to_string(head.kind),
+                   file_ending);
 }
 
 }  // namespace kahuna::backup

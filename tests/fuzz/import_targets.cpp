@@ -39,7 +39,8 @@ void fuzz_import_file(std::string_view input) {
   const std::string text(input.substr(1));
   const auto read = cli::formats::read_whole_file(text, "", options);
   if (!read) {
-    KAHUNA_CHECK(read.error().line <= text.size() + 1 && read.error().column <= text.size() + 1, read.error().line, read.error().column);
+    KAHUNA_CHECK(read.error().line <= text.size() + 1 && read.error().column <= text.size() + 1, read.error().line,
+                 read.error().column);
     return check_import_message(read.error().message);
   }
   const auto& file = read.value();
@@ -49,8 +50,7 @@ void fuzz_import_file(std::string_view input) {
   options.format = file.format;
   const auto again = cli::formats::read_whole_file(text, "", options);
   const auto is_same = [](const cli::key_line& a, const cli::key_line& b) { return a.key == b.key && a.value == b.value; };
-  KAHUNA_CHECK(again && std::equal(file.keys.begin(), file.keys.end(), again->keys.begin(), again->keys.end(), is_same),
-               text);
+  KAHUNA_CHECK(again && std::equal(file.keys.begin(), file.keys.end(), again->keys.begin(), again->keys.end(), is_same), text);
 }
 
 std::vector<std::string> import_files() {

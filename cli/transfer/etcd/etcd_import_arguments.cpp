@@ -34,7 +34,7 @@ std::expected<etcd_import_command, std::string> read_etcd_import(const std::vect
   const auto address = address_in(words[url_word]);
   if (!address)
     return std::unexpected("expected the URL of one etcd server after from, such as https://10.0.0.1:2379, found " +
-           escape_text(words[url_word]));
+                           escape_text(words[url_word]));
   etcd_import_command order{*address};
   for (auto at = url_word + 1; at < words.size(); ++at) {
     if (words[at] == "anyway")

@@ -50,8 +50,10 @@ bool begins_csv(std::string_view line) {
 }
 
 file_mistake unknown_format() {
-  return {0, "the format of the file is not recognized; import reads JSON lines, .env, CSV, JSON, and the exports of Consul and "
-             "etcd; name one of them with format, or convert the file to JSON; " + std::string(whole_value_advice)};
+  return {0,
+          "the format of the file is not recognized; import reads JSON lines, .env, CSV, JSON, and the exports of Consul and "
+          "etcd; name one of them with format, or convert the file to JSON; " +
+              std::string(whole_value_advice)};
 }
 
 }  // namespace

@@ -80,10 +80,11 @@ file_format read_any_json(std::string_view text, const reading_options& options,
 }  // namespace
 
 std::expected<whole_file, file_mistake> read_whole_file(std::string text, std::string_view path,
-                                                       const reading_options& options) {
+                                                        const reading_options& options) {
   try {
     require_text(text);
-    if (has_cr_line_ends(text) || (text.ends_with('\r') && !text.contains('\n'))) throw file_mistake{0, std::string("the file") + ends_lines_with_cr};
+    if (has_cr_line_ends(text) || (text.ends_with('\r') && !text.contains('\n')))
+      throw file_mistake{0, std::string("the file") + ends_lines_with_cr};
     auto format = options.format ? *options.format : guess_format(text, path, options);
     found_keys found;
     if (format == file_format::env) {

@@ -19,6 +19,7 @@ struct whole_file {
 
 // `text` is the file after text_buffer has removed a byte-order mark and decoded UTF-16. `path` helps to recognize the format,
 // and is empty for standard input. Requires that the options do not ask for JSON lines.
-std::expected<whole_file, file_mistake> read_whole_file(std::string text, std::string_view path, const reading_options& options);
+std::expected<whole_file, file_mistake> read_whole_file(std::string text, std::string_view path,
+                                                        const reading_options& options);
 
 }  // namespace kahuna::cli::formats

@@ -79,8 +79,11 @@ std::expected<redis_import_command, std::string> read_redis_import(const std::ve
   const auto& url = words[redis_url_word];
   auto order = order_in_url(url);
   if (!order && url.contains('@'))
-    return std::unexpected("other users of this machine can see a login in the URL; set REDISCLI_AUTH to the password, and add: user NAME");
-  if (!order) return std::unexpected("expected a URL such as redis://10.0.0.1:6379/0, rediss://cache.example or unix:///run/redis.sock?db=0");
+    return std::unexpected(
+        "other users of this machine can see a login in the URL; set REDISCLI_AUTH to the password, and add: user NAME");
+  if (!order)
+    return std::unexpected(
+        "expected a URL such as redis://10.0.0.1:6379/0, rediss://cache.example or unix:///run/redis.sock?db=0");
   for (auto at = redis_url_word + 1; at < words.size(); ++at)
     if (auto wrong = read_redis_option(words, at, *order)) return std::unexpected(std::move(*wrong));
   if (auto wrong = why_unusable(order->server)) return std::unexpected(std::move(*wrong));

@@ -28,9 +28,10 @@ CAF_TEST(dates are read in the forms of common programs) {
 }
 
 CAF_TEST(a date that does not exist or has no zone is refused) {
-  for (const auto* text : {"", "1797907380000", "2026-12-22", "2026-12-22T02:43:00", "2026-02-31T02:43:00Z", "2026-13-01T02:43:00Z",
-                           "2026-12-22T24:43:00Z", "2026-12-22T02:60:00Z", "2026-12-22T02:43:61Z", "2026-12-22T02:43:00Z and",
-                           "2026-12-22T02:43.5Z", "1969-12-31T23:59:59Z", "2026-12-22T02:43:00 CET", "2026-12-22T02:43:00+"})
+  for (const auto* text : {"", "1797907380000", "2026-12-22", "2026-12-22T02:43:00", "2026-02-31T02:43:00Z",
+                           "2026-13-01T02:43:00Z", "2026-12-22T24:43:00Z", "2026-12-22T02:60:00Z", "2026-12-22T02:43:61Z",
+                           "2026-12-22T02:43:00Z and", "2026-12-22T02:43.5Z", "1969-12-31T23:59:59Z", "2026-12-22T02:43:00 CET",
+                           "2026-12-22T02:43:00+", "2026-12-22T02:43:00 01"})
     if (parse_date_ms(text)) CAF_ERROR(text << " was accepted");
 }
 
@@ -71,7 +72,8 @@ CAF_TEST(bytes are written as digits and numbers as bytes) {
 // Scripts in Lua store such numbers.
 CAF_TEST(numbers with a precision are written as by printf) {
   using limits = std::numeric_limits<double>;
-  for (const double number : {0.0, -0.0, 0.1, 1e-5, 3.0, 1e14, 1e17, 123456789.125, limits::denorm_min(), -limits::infinity(), -limits::quiet_NaN()})
+  for (const double number :
+       {0.0, -0.0, 0.1, 1e-5, 3.0, 1e14, 1e17, 123456789.125, limits::denorm_min(), -limits::infinity(), -limits::quiet_NaN()})
     for (const int digits : {14, 17}) {
       char text[32];
       std::snprintf(text, sizeof text, "%.*g", digits, number);

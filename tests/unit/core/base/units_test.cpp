@@ -74,6 +74,4 @@ CAF_TEST(the nearest word) {
   CAF_CHECK(nearest_word(std::string(1'000'000, 'a'), known).empty());
 }
 
-CAF_TEST(a Unix time is formatted in UTC) {
-  CAF_CHECK_EQUAL(format_utc(1'709'251'199'999, "%F %T"), "2024-02-29 23:59:59");
-}
+CAF_TEST(a Unix time is formatted in UTC) { CAF_CHECK_EQUAL(format_utc(1'709'251'199'999, "%F %T"), "2024-02-29 23:59:59"); }
