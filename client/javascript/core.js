@@ -347,7 +347,8 @@ export class Core {
       if (reply.status === 200 && typeof answer.token === 'string')
         return (this.#login = { token: answer.token, at: now(), cluster: reply.header('kahuna-cluster') });
       if (node.isLearned && reply.status === 421) throw new Broken('it belongs to another cluster', false);
-      if (answer.code === Unauthenticated.code) answer.message += adviceOn(String(password));
+      const fault = this.#password instanceof CredentialFile && this.#password.fault;
+      if (answer.code === Unauthenticated.code) answer.message += fault ? `; ${fault}` : adviceOn(String(password));
       throw isNodeError(answer) ? errorOf(answer, reply.status) : foreignError(node.url, reply.status);
     };
     return (this.#loggingIn ??= ask().finally(() => { this.#loggingIn = null; }));

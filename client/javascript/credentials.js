@@ -2,10 +2,12 @@
 
 import { kindOf } from './arguments.js';
 import { InvalidArgument } from './errors.js';
-import { platform } from './platform.js';
+import { platform, warn } from './platform.js';
 
 // A file system may give the same time to two changes that are this many milliseconds apart.
 const timeResolution = 2000;
+// It removes a byte-order mark.
+const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /** The password is the first line. White space there is a part of a password; around a secret it is ignored. @param {string} text */
 function passwordIn(text) {
@@ -13,8 +15,8 @@ function passwordIn(text) {
   return /^kahuna_[0-9a-f]{64}$/.test(secret) ? secret : /^[^\r\n]+/.exec(text)?.[0];
 }
 
-/** @param {string} text */
-const certificatesIn = text => /^.*-----END CERTIFICATE-----/s.exec(text)?.[0];
+/** Node ignores a certificate whose lines do not end with LF, and reports nothing. @param {string} text */
+const certificatesIn = text => /^.*\n-----END CERTIFICATE-----/s.exec(text)?.[0];
 
 /** Names a likely cause of a refused password, or returns "". @param {string} password */
 export function adviceOn(password) {
@@ -22,10 +24,13 @@ export function adviceOn(password) {
   return password === password.trim() ? '' : '; the password begins or ends with white space, which counts as part of it';
 }
 
-/** @param {Uint8Array} bytes */
-function encodingOf([first, second]) {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
+/** Returns undefined unless the bytes are UTF-8 text. UTF-16 without a mark can be valid UTF-8, but has NULs. @param {Uint8Array} bytes */
+function textOf(bytes) {
+  try {
+    return bytes.includes(0) ? undefined : utf8.decode(bytes);
+  } catch {
+    return undefined;
+  }
 }
 
 /** A file may be empty or missing while it is replaced, so its last content stays in use until there is a new one. */
@@ -38,6 +43,8 @@ export class CredentialFile {
   #content;
   /** Identifies the state of the file that was read last. It is empty if another state could look the same. */
   #version = '';
+  /** Says that the file was not text when it was read last. @type {string | undefined} */
+  fault;
 
   /** @param {string | URL} path */
   static ofPassword(path) {
@@ -68,11 +75,21 @@ export class CredentialFile {
       if (version === this.#version && this.#content !== undefined) return this.#content;
       const bytes = files.readFileSync(this.#path);
       this.#version = now - ctimeMs > timeResolution ? version : '';
-      this.#content = this.#contentIn(new TextDecoder(encodingOf(bytes)).decode(bytes)) ?? this.#content;
+      this.#take(textOf(bytes));
+      why = this.fault ?? why;
     } catch (error) {
       why = `${/** @type {Error} */ (error).message}; check that the file exists, and that you may read it`;
     }
     if (this.#content === undefined) throw new InvalidArgument(`${this.#option}: ${why}`);
     return this.#content;
+  }
+
+  /** @param {string | undefined} text */
+  #take(text) {
+    const fault = text === undefined ? `${this.#path} is not UTF-8 text; save it as UTF-8` : undefined;
+    if (text !== undefined) this.#content = this.#contentIn(text) ?? this.#content;
+    else if (this.#content !== undefined && !this.fault)
+      warn('CredentialWarning', `the changed ${this.#option} cannot be used, so the old one stays: ${fault}`);
+    this.fault = fault;
   }
 }

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import contextlib
 import functools
 import logging
@@ -21,6 +20,19 @@ SECRET = re.compile("kahuna_[0-9a-f]{64}")
 log = logging.getLogger("kahuna")
 
 
+class NotText(ValueError):
+    """A file is not UTF-8 text."""
+
+
+def read_text(path: str) -> str:
+    """The file may begin with a byte-order mark. UTF-16 without a mark can be valid UTF-8, but has NUL bytes."""
+    # The decoder's error holds the secret, so it must not become the context of the one that is raised.
+    with contextlib.suppress(UnicodeDecodeError), open(path, encoding="utf-8-sig") as file:
+        if "\0" not in (text := file.read()):
+            return text
+    raise NotText(f"{path} is not UTF-8 text; save it as UTF-8")
+
+
 def version_of(paths: Iterable[str]) -> tuple[object, ...]:
     """Changes when one of the files is written, replaced or removed."""
     versions: list[object] = []
@@ -34,6 +46,8 @@ def version_of(paths: Iterable[str]) -> tuple[object, ...]:
 @functools.lru_cache(maxsize=16)
 def tls_context(ca: str | None, own: tuple[str, ...], version: object) -> ssl.SSLContext:
     """Reading certificates takes longer than many requests, so clients share the result until the files change."""
+    for path in filter(None, (ca, *own)):
+        read_text(path)  # the module ssl does not name a missing file, and skips what it cannot decode
     tls = ssl.create_default_context(cafile=ca)
     if own:
         tls.load_cert_chain(*own)
@@ -48,8 +62,6 @@ class Certificates:
         own: Iterable[Path] = () if not cert else (cert,) if isinstance(cert, (str, os.PathLike)) else cert
         self._own = tuple(os.path.abspath(path) for path in own)
         self.paths = [path for path in (self._ca or os.environ.get("SSL_CERT_FILE"), *self._own) if path]
-        for path in filter(None, (self._ca, *self._own)):
-            os.stat(path)  # unlike the module ssl, this names a file that is missing
         self._loaded = self._load(version_of(self.paths))
         self._invalid: tuple[object, float] = None, 0.0
 
@@ -59,7 +71,7 @@ class Certificates:
         if version != self._loaded[0] and (version != invalid or now() >= tried_at + RELOAD_PAUSE):
             try:
                 self._loaded = self._load(version)
-            except OSError as error:
+            except (OSError, NotText) as error:
                 self._invalid = version, now()
                 if version != invalid:
                     log.warning("the changed certificates cannot be used, so the old ones stay: %s; check %s", error, ", ".join(self.paths))
@@ -74,27 +86,36 @@ class Password:
 
     def __init__(self, given: str | None, file: Path | None) -> None:
         self.paths = [] if file is None else [os.path.abspath(file)]
+        self._fault: str | None = None  # why the present file is not used
         self._text = self._read() if given is None else given
 
     def text(self) -> str:
         """A file may be empty or missing while it is replaced, so the last password stays in use until there is a new one."""
         if self.paths:
-            with contextlib.suppress(OSError, ValueError):
+            fault = None
+            try:
                 self._text = self._read()
+            except NotText as error:
+                fault = str(error)
+                if fault != self._fault:
+                    log.warning("the changed password cannot be used, so the old one stays: %s", fault)
+            except (OSError, ValueError):
+                pass
+            self._fault = fault
         return self._text
 
     def _read(self) -> str:
-        with open(self.paths[0], "rb") as file:
-            content = file.read()
-        text = content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+        text = read_text(self.paths[0])
         if SECRET.fullmatch(secret := text.lstrip().partition("\n")[0].rstrip()):
             return secret
-        if not (line := text.partition("\n")[0].removesuffix("\r")):
+        if not (line := text.partition("\n")[0]):
             raise ValueError(f"{self.paths[0]} has no password; write it on the first line")
         return line
 
     def advice(self) -> str | None:
         """Names a likely cause if the password is refused."""
+        if self._fault:
+            return self._fault
         text = str(self._text)
         if text.endswith("\n"):
             return "the password ends with a line break, so give its file as password_file"

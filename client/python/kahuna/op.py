@@ -42,7 +42,7 @@ def get(key: str, *, ephemeral: bool = False) -> Operation[Entry | None]:
 
 
 def exists(key: str, *, ephemeral: bool = False) -> Operation[bool]:
-    return Operation(operation("exists", key, ephemeral), lambda answer: answer["status"] == "exists")
+    return Operation(operation("exists", key, ephemeral), lambda answer: bool(answer["status"] == "exists"))
 
 
 def set(

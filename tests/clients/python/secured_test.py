@@ -205,6 +205,43 @@ class Secured(unittest.TestCase):
         with kahuna.connect(self.address.replace("127.0.0.1", "localhost"), **self.login) as db:
             self.assertRaisesRegex(kahuna.Unauthenticated, "'localhost'; use an address .* certs node", db.get, "shop/a")
 
+    def files_of_each_option(self):
+        """Yields the text of a valid file, a path for it, and the options that use that path."""
+        own, file = pathlib.Path(self.folder, "certs/admin"), pathlib.Path(self.folder, "saved.txt")
+        crt, key = own / "tls.crt", own / "tls.key"
+        admin = {"ca": own / "ca.crt", "timeout": PATIENCE}
+        yield self.login["password"], file, {**self.login, "password": None, "password_file": file}
+        yield (own / "ca.crt").read_text(), file, {**self.login, "ca": file}
+        yield crt.read_text(), file, {**admin, "cert": (file, key)}
+        yield key.read_text(), file, {**admin, "cert": (crt, file)}
+
+    def test_files_may_have_a_mark_and_the_line_ends_of_windows(self):
+        for text, file, options in self.files_of_each_option():
+            file.write_bytes(f"{text}\n".replace("\n", "\r\n").encode("utf-8-sig"))
+            with kahuna.connect(self.own_address, **options) as db:
+                self.assertFalse(db.exists("shop/absent"))
+
+    def test_files_that_are_not_utf8_are_refused(self):
+        for text, file, options in self.files_of_each_option():
+            wrong = [text.encode(encoding) for encoding in ("utf-16", "utf-16-le", "utf-16-be", "utf-32")]
+            for content in *wrong, f"{text}\né".encode("latin-1"), f"{text}\n".encode() + wrong[1]:
+                file.write_bytes(content)
+                with self.subTest(content=content[:4], options=[*options]):
+                    with self.assertRaises(ValueError) as refused:
+                        kahuna.connect(self.own_address, **options)
+                    self.assertEqual(refused.exception.args, (f"{file} is not UTF-8 text; save it as UTF-8",))
+                    self.assertIsNone(refused.exception.__context__)
+
+    def test_a_file_that_is_not_utf8_does_not_replace_a_valid_one(self):
+        for text, file, options in self.files_of_each_option():
+            file.write_text(text)
+            with kahuna.connect(self.own_address, **options) as db, self.assertLogs("kahuna") as logged:
+                file.write_text(text, encoding="utf-16")
+                for _ in range(2):
+                    self.assertFalse(db.exists("shop/absent"))
+            [warning] = logged.output
+            self.assertIn(f"{file} is not UTF-8 text; save it as UTF-8", warning)
+
     def test_a_password_comes_from_a_file(self):
         file = pathlib.Path(self.folder, "filed.secret")
         options = {"ca": self.login["ca"], "user": "filed", "timeout": PATIENCE}
@@ -215,7 +252,9 @@ class Secured(unittest.TestCase):
         with kahuna.connect(self.address, **options, password_file=file) as db, db.mirror("filed/") as copy, self.assertLogs("kahuna"):
             secret = self.admin("user secret filed")["secret"]
             eventually(lambda: isinstance(copy.error, kahuna.Unauthenticated))
-            file.write_text(f"{secret}\r\na comment", encoding="utf-16")
+            file.write_text(secret, encoding="utf-16")
+            self.assertRaisesRegex(kahuna.Unauthenticated, "filed.secret is not UTF-8 text; save it as UTF-8", db.get, "filed/a")
+            file.write_text(f"{secret}\r\na comment", encoding="utf-8-sig")
             db.set("filed/a", "1")
             eventually(lambda: "filed/a" in copy)
         file.write_text("\n")

@@ -165,6 +165,8 @@ export async function authorityIsReplaced(f) {
   const ca = `${other}/ca.crt`;
   const db = f.connect(`https://${http}`, { user: 'shop', password: secret, ca });
   await assert.rejects(db.get(f.key('a')), { name: 'InvalidArgument', message: /^ca: ENOENT/ });
+  writeFileSync(ca, readFileSync(`${cwd}/certs/ca/ca.crt`, 'utf8').replaceAll('\n', '\r'));
+  await assert.rejects(db.get(f.key('a')), { name: 'InvalidArgument', message: /has no certificate/ });
   for (const sum of [1, 3]) {
     copyFileSync(`${other}/certs/ca/ca.crt`, ca);
     await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }), failure(Unavailable, 'no'));
@@ -208,11 +210,40 @@ export async function passwordComesFromAFile(f) {
   const copy = await db.mirror(f.prefix);
   const renewed = (await admin('user secret shop')).secret;
   await eventually(() => copy.error instanceof Unauthenticated && !copy.isCurrent);
-  writeFileSync(passwordFile, `\uFEFF${renewed}\r\na comment`, 'utf16le');
+  writeFileSync(passwordFile, `\uFEFF${renewed}`, 'utf16le');
+  await assert.rejects(db.get(f.key('a')), { name: 'Unauthenticated', message: /shop.secret is not UTF-8 text; save it as UTF-8$/ });
+  writeFileSync(passwordFile, `\uFEFF${renewed}\r\na comment`);
   await db.set(f.key('a'), '1');
   await eventually(() => copy.has(f.key('a')) && copy.isCurrent && copy.error === null);
   for (const wrong of [{ passwordFile }, { user, passwordFile, password: 'a' }, { user, passwordFile: 5 }])
     assert.throws(() => kahuna.connect(http, wrong), InvalidArgument);
+}
+
+export async function filesMustBeUtf8(f) {
+  const { cwd, http, secret } = await f.securedNode();
+  const file = `${cwd}/saved.txt`;
+  const fault = `${file} is not UTF-8 text; save it as UTF-8`;
+  const warnings = [];
+  process.on('warning', ({ message }) => message.includes(file) && warnings.push(message));
+  const uses = [
+    ['passwordFile', `${secret}\n`, () => f.connect(http, { user: 'shop', passwordFile: file })],
+    ['ca', readFileSync(`${cwd}/certs/ca/ca.crt`, 'utf8'), () => f.connect(`https://${http}`, { user: 'shop', password: secret, ca: file })],
+  ];
+  for (const [option, text, connect] of uses) {
+    const [marked, unmarked] = [Buffer.from(`\uFEFF${text}`, 'utf16le'), Buffer.from(text, 'utf16le')];
+    const mixed = Buffer.concat([Buffer.from(text), unmarked]);
+    for (const bytes of [marked, unmarked, Buffer.from(marked).swap16(), Buffer.from(`${text}é`, 'latin1'), mixed]) {
+      writeFileSync(file, bytes);
+      await assert.rejects(connect().get(f.key('a')), { name: 'InvalidArgument', message: `${option}: ${fault}` });
+    }
+    writeFileSync(file, `\uFEFF${text.replaceAll('\n', '\r\n')}`);
+    const db = connect();
+    assert.equal(await db.get(f.key('a')), null);
+    writeFileSync(file, marked);
+    for (const key of ['a', 'b']) assert.equal(await db.get(f.key(key)), null);
+  }
+  // A client with a token does not read its password again.
+  assert.deepEqual(warnings, [`the changed ca cannot be used, so the old one stays: ${fault}`]);
 }
 
 export async function aSingleAddressIsTriedAgainIfANodeBehindItHangs(f) {
