@@ -92,7 +92,7 @@ struct small_file {
 };
 
 small_file read_small_file(const std::string& file) {
-  const owned_descriptor descriptor(read_patiently([&] { return ::open(file.c_str(), O_RDONLY | O_CLOEXEC)); });
+  const owned_descriptor descriptor(read_patiently([&] { return ::open(file.c_str(), O_RDONLY | O_CLOEXEC); }));
   if (descriptor < 0) return {"", errno};
   small_file found;
   std::array<char, 16 << 10> piece{};

@@ -27,7 +27,8 @@ constexpr std::uint64_t keys_of_a_bucket = 100;
 // 12 bytes; with the bucket workload 100 of them share a bucket.
 std::string key_of(const bench_options& options, std::uint64_t number) {
   const bool is_of_bucket = options.workload == workload::bucket || ((options.workload == workload::transfer || options.workload == workload::transfer_once) && options.is_same_bucket);
-  return is_of_bucket ? formatted("b{:06}/k{:02}", number / keys_of_a_bucket, number % keys_of_a_bucket) : formatted("key-{:08}", number);
+  if (is_of_bucket) return formatted("b{:06}/k{:02}", number / keys_of_a_bucket, number % keys_of_a_bucket);
+  return formatted("key-{:08}", number);
 }
 
 kv::set_request set_of(const bench_options& options, std::uint64_t number, prng& dice) {

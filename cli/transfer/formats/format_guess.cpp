@@ -102,7 +102,9 @@ file_format guess_format(std::string_view text, std::string_view path, const rea
   // A title may look like any other format.
   if (find_heading(text, options)) return file_format::csv;
   if (lines.size() > 1 && begins_json(lines[1])) return file_format::json;
-  if (begins_csv(first)) return file_format::csv;
+  if (begins_csv(first) || options.left_out.contains("heading")) return file_format::csv;
+  // A damaged first line gets the same message as any later one.
+  if (lines.size() > 1 && is_assignment(lines[1]) && !first.starts_with('[')) return file_format::env;
   throw unknown_format();
 }
 

@@ -615,7 +615,7 @@ CAF_TEST(members stand by zone with their disk and memory and uptime) {
   CAF_CHECK(!cluster["members"][1].contains("uptime_ms"));
 }
 
-CAF_TEST(the activity has a number for each interval and names the older nodes) {
+CAF_TEST(the activity has a number for each interval and names the nodes without a report) {
   auto overview = two_nodes(false, false);
   overview.members[0].report = messages::node_report{.activity = {5, 7, {{6, {30, 20, 1}, 500, 2500}}}};
   json::value status;

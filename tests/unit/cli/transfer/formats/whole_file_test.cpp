@@ -193,8 +193,8 @@ CAF_TEST(other formats get one error that lists those of import) {
     check_samples({{text, unknown}});
   CAF_CHECK(keys_in("a=b # c", "", "app.properties").starts_with(unknown));
   check_samples({{"A=1", "!0: key, value and fields are for the formats csv and json", "fields"},
-                 {"my key,1\n", "my key=1|", "format csv"},
-                 {"\"my key\",1\n", "my key=1|"}});
+                 {"my key,1\n", "my key=1|", "without heading"},
+                 {"\"my key\",1\n", "!1: it is not clear whether this row is a heading"}});
 }
 
 CAF_TEST(a file with only carriage returns as line ends is refused) {
@@ -269,7 +269,7 @@ CAF_TEST(advice leads to the right value) {
                  {"[]\n[]", "!0: the file has several arrays", "format consul"},
                  {R"({"a":1E+400})", "!1: "}});
   CAF_CHECK(keys_in("A=\xfc").contains("iconv -f cp1252 -t utf-8"));
-  CAF_CHECK(keys_in("a: 1").ends_with("import - format json preview"));
+  CAF_CHECK(keys_in("a: 1").ends_with("kahuna-cli set KEY - < FILE"));
 }
 
 CAF_TEST(the end of json lines is remarked on) {
