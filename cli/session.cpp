@@ -62,6 +62,15 @@ kv::syntax_error too_long(std::size_t bytes_max) {
   return {bytes_max + 1, "the line is longer than " + std::to_string(bytes_max) + " bytes; end each command with its line"};
 }
 
+// Returns why a line from a file or pipe is not read at all. `bytes_max`: the limit of the line_reader.
+std::optional<kv::syntax_error> why_unread(std::string_view line, line_state state, std::size_t bytes_max) {
+  if (state == line_state::too_long) return too_long(bytes_max);
+  for (std::size_t at = 0, bytes = 0; at < line.size(); at += bytes)
+    if (bytes = utf8_sequence_bytes(line.substr(at)); bytes == 0)
+      return kv::syntax_error{at + 1, "the text is not in UTF-8; save it as UTF-8, or write such a byte as \\xHH in quotes"};
+  return std::nullopt;
+}
+
 std::uint64_t count_of(const answer& a) {
   if (const auto* list = std::get_if<client::key_list>(&a.what)) return list->items.size();
   const auto* count = std::get_if<count_answer>(&a.what);
@@ -195,12 +204,6 @@ void session::refuse_input(const char* why, std::size_t number) {
   print({.op_name = {}, .key = {}, .what = error{errc::invalid_argument, message}});
 }
 
-// Bytes of a value are what they are, but text in an older encoding was hardly meant so.
-void session::remark_encoding(std::size_t number) {
-  if (asides_ != nullptr && remarks_made_.insert("encoding").second)
-    *asides_ << "-- line " << number << " is not in UTF-8; its bytes are taken as they are" << std::endl;
-}
-
 void session::run_lines(std::istream& input, std::size_t line_bytes_max) {
   text_buffer text(*input.rdbuf());
   line_reader lines(text, line_bytes_max);
@@ -210,12 +213,10 @@ void session::run_lines(std::istream& input, std::size_t line_bytes_max) {
     const auto continued = state == line_state::complete ? continue_script(lines, line) : 0;
     if (const auto* why = why_no_commands(text, lines, line, number)) return refuse_input(why, number);
     if (state == line_state::none) break;
-    if (state == line_state::complete && !is_utf8(line)) remark_encoding(number);
-    if (state == line_state::complete) {
+    if (auto why = why_unread(line, state, line_bytes_max))
+      run_parsed({std::move(*why), id_of(line)}, {}, number);
+    else
       run_line(line, number);
-    } else {
-      run_parsed({too_long(line_bytes_max), id_of(line)}, {}, number);
-    }
     end_after_broken_script(line);
     number += continued;
   }
@@ -235,7 +236,6 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
     if (!output_) has_failed_ = is_output_gone = true;
   };
   command_pipeline pipeline(start, take, limits);
-  bool is_encoding_told = false;
   text_buffer text(*input.rdbuf());
   line_reader lines(text, input_bytes_max);
   std::string line;
@@ -247,13 +247,8 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
       return refuse_input(why, number);
     }
     if (state == line_state::none) break;
-    if (!is_encoding_told && state == line_state::complete && !is_utf8(line)) {
-      is_encoding_told = true;
-      pipeline.drain();
-      remark_encoding(number);
-    }
-    const bool is_whole = state == line_state::complete;
-    auto what = is_whole ? read(line) : input_line{too_long(input_bytes_max), id_of(line)};
+    const auto why = why_unread(line, state, input_bytes_max);
+    auto what = why ? input_line{*why, id_of(line)} : read(line);
     auto* asked = std::get_if<request>(&what.parsed);
     if (asked != nullptr && transaction_.is_none() && policy_ != error_policy::stop && command_pipeline::is_single(*asked)) {
       has_command_ = true;
@@ -262,7 +257,7 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
     }
     if (std::holds_alternative<std::monostate>(what.parsed)) continue;
     pipeline.drain();
-    run_parsed(what, is_whole ? std::string_view(line) : std::string_view(), number);
+    run_parsed(what, why ? std::string_view() : std::string_view(line), number);
     end_after_broken_script(line);
     number += continued;
     is_output_gone = is_output_gone || !output_;

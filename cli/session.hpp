@@ -111,7 +111,6 @@ class session {
   input_line read(std::string_view line) const;
   void refuse_input(const char* why, std::size_t number);
   void end_after_broken_script(std::string_view line);
-  void remark_encoding(std::size_t number);
   void remark_emptiness();
   void run_parsed(const input_line& what, std::string_view line, std::size_t number);
   void run_shell_command(const shell_command& command);

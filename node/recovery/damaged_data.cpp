@@ -27,9 +27,7 @@ namespace {
 constexpr std::chrono::seconds agreement_time_max{60};
 
 std::optional<persistence::identity> identity_in(const std::string& directory) {
-  auto inspected = persistence::data_directory::inspect(directory);
-  auto* found = std::get_if<std::optional<persistence::identity>>(&inspected);
-  return found == nullptr ? std::nullopt : std::move(*found);
+  return persistence::data_directory::inspect(directory).value_or(std::nullopt);
 }
 
 std::vector<std::string> addresses_of_others(const persistence::identity& own) {

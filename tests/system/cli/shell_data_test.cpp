@@ -517,10 +517,11 @@ CAF_TEST(piped commands keep the order of each key) {
                   "r0 set\n302 keys\nbegun\nr1 set\nr0 set\ncommitted\nr1 2\n");
 }
 
-CAF_TEST(text in other encodings is converted or gets a warning) {
+CAF_TEST(text in other encodings is converted or refused) {
   const auto latin = cli({}, "set city 'Z\xfcrich'\nget city\n");
-  CAF_CHECK_EQUAL(latin.status, 0);
-  CAF_CHECK_EQUAL(latin.error, "-- line 1 is not in UTF-8; its bytes are taken as they are\n");
+  CAF_CHECK_EQUAL(latin.status, 1);
+  CAF_CHECK((latin.output + latin.error).contains("the text is not in UTF-8; save it as UTF-8"));
+  CAF_CHECK_EQUAL(said({"get", "city"}), "r-1 not found\n");
   // As PowerShell writes files.
   CAF_CHECK_EQUAL(said({}, "\xff\xfeg\0e\0t\0 \0x\0\r\0\n\0"s), "r-1 not found\n");
 }

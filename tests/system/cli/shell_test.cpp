@@ -312,8 +312,7 @@ CAF_TEST(any bytes of an argument come back) {
   // The escapes that were shown are those of the command language.
   const auto command = run_cli({"-e", "get \"odd/\\xff\\xfe \\x01\\n\\xc3(\""});
   CAF_CHECK(command.output.starts_with("r0 \\xff\\xfe \\x01\\n\\xc3( "));
-  // As they are in a line, too.
-  const auto piped = run_cli({}, "set raw '\xff\xfe'\nget raw\n");
+  const auto piped = run_cli({}, "set raw '\\xff\\xfe'\nget raw\n");
   CAF_CHECK(piped.output.find("r0 \\xff\\xfe ") != std::string::npos);
   // A NUL byte is a byte of a value and none of a key.
   CAF_CHECK_EQUAL(run_cli({"--set", "nul", "--value", "-"}, "a\0b"s).status, 0);
