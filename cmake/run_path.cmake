@@ -11,6 +11,8 @@ endforeach()
 list(REMOVE_DUPLICATES CMAKE_BUILD_RPATH)
 if(NOT DEFINED CMAKE_INSTALL_RPATH)
   set(CMAKE_INSTALL_RPATH ${CMAKE_BUILD_RPATH})
+  # CMake would otherwise pad the path with an empty entry, which stands for the working directory.
+  set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 endif()
 # Unlike the older kind of run path, this one yields to LD_LIBRARY_PATH, and to the loader of the archive.
 add_link_options(LINKER:--enable-new-dtags)

@@ -130,8 +130,8 @@ std::optional<formats::file_mistake> key_line_reader::read_rest(std::string& tex
   for (bool is_first = true; text.size() <= key_line_bytes_max; is_first = false) {
     const auto count = text_.sgetn(chunk.data(), static_cast<std::streamsize>(chunk.size()));
     if (auto why = why_cut_off()) return formats::file_mistake{0, std::move(*why)};
+    if (is_first && lines_.has_seen_newline()) text += '\n';
     if (count <= 0) return std::nullopt;
-    if (is_first) text += '\n';
     text.append(chunk.data(), static_cast<std::size_t>(count));
   }
   return formats::file_mistake{0, "the file has more than " + std::to_string(key_line_bytes_max >> 20) +

@@ -297,7 +297,7 @@ struct vote {
   timestamp prepared;                // lower bound of the transaction's commit timestamp
   std::uint64_t valid_until_ms = 0;  // the commit must come before this Unix time; 0: no bound
   bool is_lock_lost = false;         // reason of a no: a required lock is no longer held
-  std::vector<std::optional<kv::version>> reserved{};  // for participant_reserve::keys: their newest versions, judged at `prepared`
+  std::vector<std::optional<kv::version>> reserved{};  // always empty, like participant_reserve::keys
   std::vector<read_answer> found{};                    // for participant_reserve::reads
 
   friend bool operator==(const vote&, const vote&) = default;

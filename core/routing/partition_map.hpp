@@ -95,6 +95,8 @@ struct partition_map {
   std::vector<partition_id> hosts{};
   // The founders began with the planned logs, and not with a log for each partition (core/replica/beginning.hpp).
   bool is_formed_as_planned = false;
+  // The stored form is of an earlier release, and is to be written again (persistence/migration/lift.hpp). This is not stored.
+  bool is_lifted = false;
 
   friend bool operator==(const partition_map&, const partition_map&) = default;
 

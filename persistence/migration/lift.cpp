@@ -26,9 +26,8 @@ void lift_map(routing::partition_map& map) {
 result<routing::partition_map> decode_stored_map(std::string_view stored) {
   auto map = messages::decode<routing::partition_map>(stored);
   if (!map) return map;
+  map->is_lifted = map->level < format_level_min;
   lift_map(*map);
-  // The first releases stored the founders' map under its own version.
-  if (!routing::is_formed(*map)) ++map->version;
   return map;
 }
 

@@ -20,7 +20,7 @@ struct index_progress;
 // A store with at least so many column families gets the missing ones when it is opened. One with fewer is damaged.
 inline constexpr std::size_t families_of_first_release = 4;
 
-// Decodes and lifts the map that partition 0 stores. Error: data_corrupted.
+// Decodes and lifts the map that partition 0 stores, whose leader then writes it again. Error: data_corrupted.
 result<routing::partition_map> decode_stored_map(std::string_view stored);
 
 // Whether the directory has the file `newest-map`.

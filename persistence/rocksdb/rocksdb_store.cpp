@@ -263,9 +263,9 @@ class rocksdb_store final : public ordered_store {
         if (!failure) failure = merge(family, compaction_plan(files_of(family), std::nullopt));
     // One list of files serves all parts. Otherwise each part would merge level 1 again, with the writes that have come meanwhile.
     auto* const main = families_.find(family::main);
-    auto* const index = families_.find(family::index);
+    auto* const index = settings_.kept == journal::none ? families_.find(family::index) : nullptr;
     const auto found = files_of(main);
-    const auto rows = files_of(index);
+    const auto rows = index != nullptr ? files_of(index) : rocksdb::ColumnFamilyMetaData();
     for (auto& part : due) {
       if (!failure) failure = merge(main, compaction_plan(found, part.range));
       // The index has had copies of the erased values.

@@ -28,7 +28,7 @@ void logins::connect(const login_name& name, const std::optional<messages::act_f
   auto options = usual_;
   const bool is_own = who && who->user.empty();
   if (!is_own) options.act_for = who;
-  // Nodes of earlier releases give a node's client no rights on keys, but they accept what this node forwards.
+  // This node forwards the requests of its own client, which therefore needs no connections to the others.
   options.dials_members = !is_own;
   if (who) options.certs = certs_;
   client::client::submit_connect(std::move(options),

@@ -107,7 +107,7 @@ std::vector<kv::operation> coordination_operations() {
                             .places = 3,
                             .wait_ms = 300,
                             .asked_at = timestamp{200},
-                            .expires = std::chrono::milliseconds(5000),
+                            .expires_ms = 5000,
                             .delay_ms = 300,
                             .note = "n"},
           kv::release_request{.key = key, .token = timestamp{300}, .session = 77, .number = 5, .floor = 4},

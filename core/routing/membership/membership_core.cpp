@@ -127,7 +127,10 @@ membership_ready membership_core::take_ready() {
 }
 
 void membership_core::take_map(record_read<partition_map> read) {
+  const bool is_lifted = read.record && std::exchange(read.record->is_lifted, false);
   if (!driver_.take(std::move(read))) return;
+  // Nodes of the previous release lift nothing, and take only a map with a higher version.
+  if (is_lifted) return write(*map_);
   if (!map_) {
     auto first = formed_;
     first.version = std::max(first.version, first_version_of(formed_at_ms_));

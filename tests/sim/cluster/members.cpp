@@ -87,12 +87,13 @@ void node_members::adopt(routing::partition_map map) {
 
 void node_members::send_map(node_id to) {
   if (to == host_.id()) return;
-  node_news news{map_->version, map_, settled_version_, {}, {}, host_.report()};
+  node_news news{map_->version, map_, settled_version_, {}, {}, host_.report(), host_.speaks()};
   host_.send_to_node(to, [from = host_.id(), news = std::move(news)](node& there) { there.members().take_news(from, news); });
 }
 
 void node_members::take_news(node_id from, const node_news& news) {
   reports_[from] = news.report;
+  levels_[from] = news.level;
   for (const auto& word : news.led) leaders_.take_heard(word);
   if (!news.zone.empty()) step(routing::zone_told{from, news.zone});
   if (news.settled_version != 0) step(routing::replicas_settled{from, news.settled_version});
@@ -107,7 +108,7 @@ bool node_members::is_peer(node_id node) const {
 
 void node_members::tell_everybody(bool is_map_told) {
   told_at_ = world_.now();
-  node_news news{map_->version, is_map_told ? map_ : nullptr, settled_version_, host_.zone(), leaders_.led_by(host_.id()), host_.report()};
+  node_news news{map_->version, is_map_told ? map_ : nullptr, settled_version_, host_.zone(), leaders_.led_by(host_.id()), host_.report(), host_.speaks()};
   for (const auto& m : map_->members)
     if (is_peer(m.id)) host_.send_to_node(m.id, [from = host_.id(), news](node& there) { there.members().take_news(from, news); });
 }
@@ -183,7 +184,7 @@ std::set<node_id> node_members::reached() const {
 void node_members::tell_reachable() {
   routing::reachable_nodes news;
   news.nodes = reached();
-  for (const auto& [peer, report] : reports_) news.levels[peer] = report.level;
+  news.levels = levels_;
   news.levels[host_.id()] = host_.speaks();
   step(std::move(news));
 }

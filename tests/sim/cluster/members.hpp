@@ -32,6 +32,7 @@ struct node_news {
   std::string zone;
   std::vector<routing::partition_leader> led;  // by the one who tells
   kahuna::replica::node_report report;
+  format_level level = format_level_max;  // that its program speaks
 };
 
 // Sooner than in the product, so that more is done in little time.
@@ -90,6 +91,7 @@ class node_members {
   kahuna::replica::map_access map_access_;
   std::map<node_id, std::int64_t> heard_at_;
   std::map<node_id, kahuna::replica::node_report> reports_;
+  std::map<node_id, format_level> levels_;
   std::uint64_t last_command_token_ = 0;
   std::map<std::uint64_t, answer_handler> commands_;
   std::int64_t told_at_ = 0;

@@ -199,7 +199,7 @@ kahuna::replica::node_report node::report() const {
   const auto& options = board_.w.options;
   const auto disk = disk_pace_.reading().is_hanging ? disk_verdict::hanging : is_disk_slow_ ? disk_verdict::slow : disk_verdict::well;
   const bool may_share_logs = options.log_interval_ms != 0 && (!options.disagrees_on_logs || id().value % 2 != 0);
-  return {disk, is_disk_full_, true, may_share_logs, speaks_};
+  return {disk, is_disk_full_, true, may_share_logs};
 }
 
 void node::slow_disk_down(std::int64_t extra_us, std::int64_t length_us) {

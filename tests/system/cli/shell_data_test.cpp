@@ -517,6 +517,14 @@ CAF_TEST(piped commands keep the order of each key) {
                   "r0 set\n302 keys\nbegun\nr1 set\nr0 set\ncommitted\nr1 2\n");
 }
 
+CAF_TEST(a file of one line may end with CR LF) {
+  for (const std::string file : {"only=1\r\n", "\r\nonly=1\r\n", "{\"only\":1}\r\n", "only,1\r\n"}) {
+    CAF_CHECK_EQUAL(cli({"import"}, file).status, 0);
+    CAF_CHECK_EQUAL(cli({"--raw", "get", "only"}).output, "1\n");
+    cli({"delete", "only"});
+  }
+}
+
 CAF_TEST(text in other encodings is converted or refused) {
   const auto latin = cli({}, "set city 'Z\xfcrich'\nget city\n");
   CAF_CHECK_EQUAL(latin.status, 1);

@@ -85,7 +85,8 @@ client::client connect_to(std::vector<std::string> endpoints) {
 }
 
 bool take(client::client& connection, const std::string& lock, const std::string& owner, std::int64_t expires_ms) {
-  const auto taken = connection.set({.key = lock, .value = owner, .if_absent = true, .expires_ms = expires_ms});
+  const auto taken =
+      connection.set({.key = lock, .value = owner, .if_absent = true, .expires = std::chrono::milliseconds(expires_ms)});
   CAF_REQUIRE(taken.has_value());
   return taken->is_set;
 }

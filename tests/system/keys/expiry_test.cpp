@@ -110,7 +110,7 @@ CAF_TEST(a key is there until its moment and not after it) {
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("longer", 3'600'000); }));
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("for-ever", 0); }));
     CAF_REQUIRE(connection.set(expiring("shorter", 3'600'000, space)).has_value());
-    CAF_CHECK(must(connection.extend({"shorter", space, 1})).is_extended);
+    CAF_CHECK(must(connection.extend({"shorter", space, std::chrono::milliseconds(1)})).is_extended);
     CAF_REQUIRE(connection.set(expiring("set-again", 150, space)).has_value());
     CAF_CHECK(must(connection.set(expiring("set-again", 0, space))).is_set);
     CAF_REQUIRE(connection.set(expiring("witness", 151, space)).has_value());

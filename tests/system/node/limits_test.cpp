@@ -111,7 +111,7 @@ std::vector<probe> probes(kv::durability space) {
     all.push_back({"get, key of " + what, kv::get_request{name, space, std::nullopt}, is_good});
     all.push_back({"get at, key of " + what, kv::get_request{name, space, 0}, is_good});
     all.push_back({"exists, key of " + what, kv::exists_request{name, space}, is_good});
-    all.push_back({"extend, key of " + what, kv::extend_request{name, space, 0}, is_good});
+    all.push_back({"extend, key of " + what, kv::extend_request{name, space}, is_good});
     all.push_back({"delete, key of " + what, kv::delete_request{name, space}, is_good});
     all.push_back({"add, key of " + what, kv::add_request{name, space}, is_good});
     all.push_back({"bucket of " + what, kv::get_by_bucket_request{name, space, {}, 0, {}}, is_good});

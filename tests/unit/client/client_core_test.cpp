@@ -475,17 +475,6 @@ CAF_TEST(a node of another cluster is not listened to) {
   CAF_CHECK_EQUAL(objection->message, "h:2 belongs to another cluster than the other endpoints");
 }
 
-CAF_TEST(a node that reports no incarnation belongs to the cluster of upgraded nodes) {
-  auto old = welcome_of(1), upgraded = welcome_of(2);
-  old.incarnation = 0;
-  upgraded.known = {{node_id{1}, 1}, {node_id{2}, 2}, {node_id{3}, 3}};
-  core->node_opened(0, old, now);
-  CAF_REQUIRE(!core->objection_to(1, upgraded));
-  core->node_opened(1, upgraded, now);
-  old.node = node_id{3};
-  CAF_CHECK(!core->objection_to(2, old));
-}
-
 CAF_TEST(a client follows its endpoint to another installation only once its own is gone) {
   open_all();
   const auto written = submit(set("k")), read = submit(get("k"));

@@ -99,7 +99,7 @@ class lying_node {
 messages::welcome welcome_of(std::uint32_t partitions) {
   auto map = routing::form_cluster({{"n1", "127.0.0.1:1"}}, std::min(partitions, routing::partitions_max), 1);
   map.partitions = partitions;
-  return {1, node_id{1}, 5, timestamp_at(1'700'000'000'000), std::move(map), 1 << 20, 1 << 22};
+  return {format_level_max, node_id{1}, 5, timestamp_at(1'700'000'000'000), std::move(map), 1 << 20, 1 << 22};
 }
 
 }  // namespace

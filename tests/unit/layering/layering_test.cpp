@@ -129,8 +129,8 @@ CAF_TEST(every include points downwards) {
 }
 
 CAF_TEST(a file has the namespace of its folder or of one above) {
-  // core/base has the common names. The others have names of the first release, or extend the namespaces of the types that they encode.
-  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "client/shell/language/command_language.",
+  // core/base and messages/os have the common names. The others have names of the first release, or extend the namespaces of the types that they encode.
+  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "messages/os/", "client/shell/language/command_language.",
                                             "client/shell/language/shell_language.cpp",
                                             "messages/wall_clock.hpp", "persistence/entry_codec.cpp", "actors/node_codec.cpp"};
   for (const auto& file : product_files()) {

@@ -460,7 +460,9 @@ CAF_TEST(the bytes of changes and sessions and locks are what they were) {
   check(coordination_responses(), responses);
   const std::string without = "e807000000000000000000";
   const std::string sessions = "01" "00" "01" "004d904eac02882790030401" "06" "01" "004d016bac02" "01" "4e";
-  check_stored(kv::write_batch{.stamp = timestamp{1000}}, "00" + without);
+  kv::write_batch plain;
+  plain.stamp = timestamp{1000};
+  check_stored(plain, "00" + without);
   check_stored(batch_with_sessions(), "01" + without + sessions);
   auto after_outage = batch_with_sessions();
   after_outage.unserved_ms = 300;

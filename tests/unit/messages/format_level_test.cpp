@@ -198,7 +198,8 @@ CAF_TEST(a node of a lower format level than its cluster is refused and a client
 CAF_TEST(programs older than the previous release are told to upgrade) {
   const auto map = map_at(format_level_min);
   for (const auto role : {connection_role::client, connection_role::node}) {
-    const hello older{.version_min = 1, .version_max = format_level_min - 1, .role = role, .cluster_id = map.cluster_id};
+    const hello older{
+        .version_min = 1, .version_max = format_level_min - 1, .role = role, .cluster_id = map.cluster_id, .node = node_id{2}};
     const auto verdict = check_hello(older, {map, node_id{1}});
     CAF_REQUIRE(!verdict.has_value());
     CAF_CHECK(verdict.error().is_final);

@@ -196,8 +196,7 @@ CAF_TEST(the newest map is kept beside the one of the start) {
 CAF_TEST(the record of users and rights is kept for its owner alone) {
   const auto kept = [&] {
     const auto found = data_directory::inspect_access(path());
-    const auto* record = std::get_if<access::access_record>(&found);
-    return record != nullptr ? std::optional(*record) : std::nullopt;
+    return found ? std::optional(*found) : std::nullopt;
   };
   CAF_CHECK(kept() == access::access_record{});
   access::access_record newest;

@@ -32,16 +32,17 @@ routing::partition_map lifted(format_level level, std::uint64_t version) {
 
 }  // namespace
 
-CAF_TEST(a stored map of any level is lifted and counts as formed) {
+CAF_TEST(a stored map of any level is lifted) {
   const auto timed = routing::first_version_of(1'700'000'000'000);
   for (format_level level = format_level_first; level <= format_level_min; ++level) {
     const auto map = lifted(level, timed);
     CAF_CHECK(map.level == format_level_min && map.noted_level == format_level_min && map.version == timed);
+    CAF_CHECK_EQUAL(map.is_lifted, level < format_level_min);
     // Only a cluster that was still to get the default rules has them.
     CAF_CHECK_EQUAL(map.history.rules == routing::default_rules(), level == format_level_first);
   }
   const auto first = lifted(format_level_first, 1);
-  CAF_CHECK(routing::is_formed(first) && first.history.rules.empty());
+  CAF_CHECK(first.is_lifted && first.history.rules.empty());
 }
 
 CAF_TEST(a directory is lifted by opening it and not by inspecting it) {

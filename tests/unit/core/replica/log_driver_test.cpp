@@ -291,6 +291,9 @@ CAF_TEST(proposals are sent before the notice that a handover is prepared) {
 
 CAF_TEST(an optional handover is declined where ephemeral keys would be lost) {
   set("e", "in memory", kv::durability::ephemeral);
+  // For a while after a handover has failed, the keys are not copied again.
+  CAF_REQUIRE(leader.driver.take({.handover = raft::handover{term, 1, true, raft::handover_kind::optional}}, now).has_value());
+  CAF_REQUIRE(leader.driver.take({.handover = raft::handover{term, 1, false}}, now).has_value());
   const auto is_declined = [&](bool is_optional) {
     const auto outputs = leader.driver.take(
         {.handover = raft::handover{term, 1, true, is_optional ? raft::handover_kind::optional : raft::handover_kind::forced}},

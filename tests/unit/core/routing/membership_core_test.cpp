@@ -273,7 +273,10 @@ CAF_TEST(a change that was being written when the leader changed may have been t
 CAF_TEST(the first leader stores the map and the next one finds it) {
   world w(3, 16);
   CAF_REQUIRE(w.stored.has_value());
-  CAF_CHECK(*w.stored == of(3, 16));
+  auto first = of(3, 16);
+  first.level = first.noted_level = 1;
+  first.history.rules = default_rules();
+  CAF_CHECK(*w.stored == first);
   w.begin();
   w.pass(milliseconds(1000));
   CAF_CHECK_EQUAL(+w.revision, 0);
@@ -806,6 +809,19 @@ CAF_TEST(rules of history are checked) {
   CAF_CHECK_EQUAL(set("b", 3), "");
 }
 
+CAF_TEST(a lifted map is stored once under a new version) {
+  world w(3, 4);
+  w.pass(milliseconds(100));
+  const auto before = w.stored->version;
+  w.stored->is_lifted = true;
+  for (int leaders = 0; leaders < 2; ++leaders) {
+    w.begin();
+    w.pass(milliseconds(500));
+    CAF_CHECK_EQUAL(w.stored->version, before + 1);
+    CAF_CHECK(!w.stored->is_lifted);
+  }
+}
+
 CAF_TEST(a member that was never started holds no level back) {
   world w(3, 4);
   w.pass(milliseconds(100));
@@ -895,9 +911,6 @@ CAF_TEST(operators who drain at the same time never cost a majority) {
 CAF_TEST(where leaders are placed is in the map) {
   world w(3, 4);
   w.pass(milliseconds(500));
-  CAF_CHECK(w.refusal(set_leaders{leader_choice::spread}).find("the placement of leaders can't be set yet") == 0);
-  w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
-  w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(set_leaders{leader_choice::spread}), "");
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, false}));
 }
@@ -906,9 +919,6 @@ CAF_TEST(only the zone of a member can be preferred for leaders) {
   world w(3, 4);
   w.pass(milliseconds(500));
   w.put_in_zone(node_id{2}, "east");
-  CAF_CHECK(w.refusal(set_leader_zone{"east"}).starts_with("a zone for leaders can't be set yet"));
-  for (const auto node : w.up) w.speaks[node] = 7;
-  w.pass(milliseconds(500));
   CAF_CHECK(w.refusal(set_leader_zone{"west"}).starts_with("no member is in that zone"));
   for (const std::string zone : {"east", ""}) {
     CAF_CHECK_EQUAL(w.refusal(set_leader_zone{zone}), "");
@@ -919,9 +929,6 @@ CAF_TEST(only the zone of a member can be preferred for leaders) {
 CAF_TEST(a move is either decided or cancelled) {
   world w(3, 4);
   const planned_move begun{"h:1", false}, decided{"h:1", true};
-  w.pass(milliseconds(500));
-  CAF_CHECK(w.refusal(change_move{{}, begun}).starts_with("the cluster can't move yet"));
-  for (const auto node : w.up) w.speaks[node] = 7;
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(change_move{{}, begun}), "");
   CAF_CHECK_EQUAL(w.refusal(change_move{begun, {}}), "");
@@ -939,9 +946,6 @@ CAF_TEST(the replication factor is raised and lowered) {
     w.check();
     return std::ranges::all_of(w.stored->placements, [&](const placement& held) { return held.voters.size() == replicas; });
   };
-  w.pass(milliseconds(500));
-  CAF_CHECK(w.refusal(set_replication_factor{5}).starts_with("the replication factor can't be changed yet"));
-  for (const auto node : w.up) w.speaks[node] = 6;
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(set_replication_factor{0}), "the replication factor cannot be 0; give a number from 1 to 9");
   CAF_CHECK_EQUAL(w.refusal(set_replication_factor{10}), "the replication factor cannot be 10; give a number from 1 to 9");
@@ -1038,8 +1042,10 @@ CAF_TEST(partitions go on sharing a log while most members have not caught up) {
   w.says = {{node_id{3}, 1, false}};
   w.up.erase(node_id{2});
   w.pass(milliseconds(90'000));
+  w.wish_for_hosts({});
   CAF_CHECK_EQUAL(w.stored->sharing, 3u);
   w.up.insert(node_id{2});
   w.pass(milliseconds(10'000));
+  w.wish_for_hosts({});
   CAF_CHECK_EQUAL(w.stored->sharing, 0u);
 }

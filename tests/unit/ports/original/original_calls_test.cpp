@@ -146,7 +146,7 @@ CAF_TEST(a lock needs an owner and an expiry) {
                                     .session = {1},
                                     .number = 1,
                                     .mode = kv::claim_mode::shared,
-                                    .expires = std::chrono::milliseconds(50),
+                                    .expires_ms = 50,
                                     .note = "me"},
                   [](const kv::operation_response&) {});
   CAF_CHECK(post("locks/try-lock", R"({"resource":"l","owner":"bWU=","expiresMs":5})").find("\"type\":1,") !=

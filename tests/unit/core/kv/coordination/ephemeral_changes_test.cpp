@@ -105,7 +105,7 @@ CAF_TEST(all that happens to a key is told in order and once) {
   const auto from = begin();
   put("k", "1");
   put("k", "2", 100);
-  ask(ephemeral(extend_request{.key = "k", .expires_ms = 200}));
+  ask(ephemeral(extend_request{.key = "k", .expires = std::chrono::milliseconds(200)}));
   erase("k");
   put("k", "3", 100);
   pass(150);
@@ -388,7 +388,7 @@ CAF_TEST(each change of a random history is told once and in order) {
           ends.erase(key);
         }
       } else if (what < 8) {
-        const auto asked = ask(ephemeral(extend_request{.key = key, .expires_ms = static_cast<std::int64_t>(lives_ms)}));
+        const auto asked = ask(ephemeral(extend_request{.key = key, .expires = std::chrono::milliseconds(lives_ms)}));
         const auto said = std::get<extend_response>(replies.at(asked));
         if (said.is_extended) ends[key] = lives_ms == 0 ? 0 : unix_ms(said.modified) + lives_ms;
       } else {

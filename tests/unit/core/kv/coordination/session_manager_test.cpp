@@ -163,7 +163,7 @@ CAF_TEST(a key that another client sets or deletes leaves the session) {
   done(set("a/1", "w"));
   done(delete_request{.key = "a/2"});
   done(set("a/2", "w"));
-  done(extend_request{.key = "a/3", .expires_ms = 1'000'000});
+  done(extend_request{.key = "a/3", .expires = std::chrono::milliseconds(1'000'000)});
   done(attach("a/4", "x", session(8)));
   done(end(7));
   CAF_CHECK_EQUAL(answer(done(get("a/1"))), "w r1");
@@ -179,14 +179,14 @@ CAF_TEST(a key that is added to or extended stays in its session) {
   done(add_request{.key = "a/1", .amount = 1});
   done(add_request{.key = "a/1", .amount = 1});
   done(add_request{.key = "a/2", .amount = 1});
-  done(extend_request{.key = "a/2", .expires_ms = 1'000'000});
+  done(extend_request{.key = "a/2", .expires = std::chrono::milliseconds(1'000'000)});
   // Overwriting detaches the key, and adding does not attach it again.
   done(set_request{.key = "a/3", .value = "6", .if_value = shared_bytes("5")});
   done(add_request{.key = "a/3", .amount = 1});
   done(delete_request{.key = "a/4"});
   done(add_request{.key = "a/4", .amount = 1});
   // A newly created key has no session either.
-  done(extend_request{.key = "a/5", .expires_ms = 100});
+  done(extend_request{.key = "a/5", .expires = std::chrono::milliseconds(100)});
   wall += 200;
   done(add_request{.key = "a/5", .amount = 1});
   // The next leader knows this too.

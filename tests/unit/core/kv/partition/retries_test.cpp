@@ -112,7 +112,7 @@ CAF_TEST(a different claim under a used number is refused) {
   claim_request timed{.key = lock_key("m"), .session = {8, 10'000, {}}, .number = 1, .expires_ms = 1'000};
   CAF_CHECK_EQUAL(is_locked(timed), "locked");
   CAF_CHECK_EQUAL(is_locked(timed), "locked");
-  timed.expires = std::chrono::milliseconds(9'000);
+  timed.expires_ms = 9'000;
   CAF_CHECK_EQUAL(is_locked(timed), "invalid_argument");
 }
 

@@ -131,8 +131,11 @@ struct fixture : transaction_manager_fixture {
       own.contains(token) ? answer_own(token, answer) : answer_remote(token, answer);
     }
     for (const auto& [token, request] : singles) {
-      keys.insert(std::get<participant_read>(request.body).key);
-      const participant_response answer = read_answer{holding("50"), wall_ms};
+      const auto& read = std::get<participant_read>(request.body);
+      keys.insert(read.key);
+      const participant_response answer = read.value_bytes_max < 2
+                                              ? read_answer{holding(""), wall_ms, lock_demand::none, false, 2}
+                                              : read_answer{holding("50"), wall_ms};
       own.contains(token) ? answer_own(token, answer) : answer_remote(token, answer);
     }
     return keys;
