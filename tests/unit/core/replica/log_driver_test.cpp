@@ -291,7 +291,8 @@ CAF_TEST(proposals are sent before the notice that a handover is prepared) {
 
 CAF_TEST(an optional handover is declined where ephemeral keys would be lost) {
   set("e", "in memory", kv::durability::ephemeral);
-  // For a while after a handover has failed, the keys are not copied again.
+  // For a while after a handover has failed, the keys are not copied again. This one has waited for a write.
+  set("d", "new");
   CAF_REQUIRE(leader.driver.take({.handover = raft::handover{term, 1, true, raft::handover_kind::optional}}, now).has_value());
   CAF_REQUIRE(leader.driver.take({.handover = raft::handover{term, 1, false}}, now).has_value());
   const auto is_declined = [&](bool is_optional) {

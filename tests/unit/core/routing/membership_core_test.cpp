@@ -1035,9 +1035,7 @@ CAF_TEST(one log becomes several and one again) {
 
 CAF_TEST(partitions go on sharing a log while most members have not caught up) {
   world w(3, 4);
-  w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
-  w.wish_for_one_log();
-  w.pass(milliseconds(1'000));
+  w.wish_for_hosts(std::vector<partition_id>(4));
   CAF_CHECK_EQUAL(w.stored->sharing, 3u);
   w.says = {{node_id{3}, 1, false}};
   w.up.erase(node_id{2});
