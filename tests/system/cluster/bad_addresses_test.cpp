@@ -178,7 +178,7 @@ CAF_TEST(a cluster whose map has such an address starts and can remove that memb
   {
     const auto path = nodes.data_directory(1).string();
     auto found = persistence::data_directory::inspect(path);
-    auto identity = std::get<std::optional<persistence::identity>>(found).value();
+    auto identity = found.value().value();
     auto map = identity.newest;
     for (const auto& address : bad_addresses) {
       map.members.push_back(
@@ -187,7 +187,7 @@ CAF_TEST(a cluster whose map has such an address starts and can remove that memb
     }
     ++map.version;
     auto opened = persistence::data_directory::open(path, identity, fail);
-    replace_map(*std::get<std::unique_ptr<persistence::data_directory>>(opened), map);
+    replace_map(*opened.value(), map);
   }
   nodes.start(1);
   CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return !nodes.is_running(1) || nodes.is_ready(1); }));

@@ -374,7 +374,7 @@ CAF_TEST(founders of the previous release form a cluster with a newer one that w
     nodes.start_all_and_wait();
     CAF_CHECK(reaches_level(nodes, 1, last_released_level()));
     CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "formed", "together"}).status, 0);
-    CAF_CHECK(nodes.run_cli(1, {"cluster"}).output.contains("redis0:"));
+    CAF_CHECK(nodes.run_cli(1, {"--format", "json", "status"}).output.contains("redis0:"));
   }
 }
 CAF_TEST(clients of the previous release work with a new cluster) { check_released_client(last_released_level()); }

@@ -413,5 +413,5 @@ CAF_TEST(the programs start without help from the loader) {
 CAF_TEST(a cluster with a log for each partition gets the default rules of history) {
   cluster nodes({1, {"--logs", "own"}});
   nodes.start_all_and_wait();
-  CAF_CHECK(eventually(milliseconds(60'000), [&] { return nodes.run_cli(1, {"cluster"}).output.contains("redis0:"); }));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return nodes.run_cli(1, {"--format", "json", "status"}).output.contains("redis0:"); }));
 }

@@ -124,12 +124,12 @@ CAF_TEST(a node with a partition map that is none is no node of a cluster) {
 CAF_TEST(a removed node is not spoken to by a client that knows of it) {
   const tests::certificate_folder certs;
   auto map = routing::form_cluster({{"n1", "127.0.0.1:1"}, {"n2", "127.0.0.1:2"}}, 1, 1);
-  const lying_node removed({1, node_id{2}, 5, timestamp_at(1'700'000'000'000), map, 1 << 20, 1 << 22}, certs.load(owner_kind::node, "n2"));
+  const lying_node removed({format_level_max, node_id{2}, 5, timestamp_at(1'700'000'000'000), map, 1 << 20, 1 << 22}, certs.load(owner_kind::node, "n2"));
   map.version = 2;
   map.members[1] = {map.next_node, "n3", removed.endpoint(), {}, routing::member_state::active, {}};
   ++map.next_node;
   map.former.push_back({node_id{2}, "n2"});
-  const lying_node member({1, node_id{1}, 5, timestamp_at(1'700'000'000'000), map, 1 << 20, 1 << 22}, certs.load(owner_kind::node, "n1"));
+  const lying_node member({format_level_max, node_id{1}, 5, timestamp_at(1'700'000'000'000), map, 1 << 20, 1 << 22}, certs.load(owner_kind::node, "n1"));
   const auto connected = client::client::connect({.endpoints = {member.endpoint()}, .certs = certs.make(owner_kind::user, "admin")});
   CAF_REQUIRE(connected.has_value());
   // It is dialed again after a pause: another node may be there by then.

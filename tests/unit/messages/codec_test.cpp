@@ -588,7 +588,7 @@ CAF_TEST(grown classes end in what is new) {
   counted.answered = {300, 5, 1};
   check_grown(counted, "04", "00" "ac02" "05" "01" "00" "00");
   check_grown(kv::vote{false, "gone", timestamp{9}, 0, true}, "03", "01" "00" "00");
-  check_grown(kv::transaction_status{kv::transaction_state::aborted, {}, "gone", false, true}, "01", "01");
+  check_grown(kv::transaction_status{kv::transaction_state::aborted, {}, "gone", false, true}, "03", "01" "00" "00");
 }
 
 CAF_TEST(hostile bytes are errors and nothing worse) {
@@ -665,6 +665,6 @@ CAF_TEST(the bytes of what backups ask for are fixed) {
   check_round_trip(stepping);
   check_round_trip(report);
   CAF_CHECK_EQUAL(hex(encode(kv::restore_request{{{.key = "k", .value = "v", .revision = 3, .expires_at_ms = 5000}}})),
-                  "00" "01" "01" "016b" "0176" "06" "8827" "00" "00");
+                  "00" "01" "02" "016b" "0176" "06" "8827" "00" "00" "00");
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::save_access{}})), "0009" "0c" "00");
 }

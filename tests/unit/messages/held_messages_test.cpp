@@ -38,7 +38,7 @@ std::string rest_of(held_messages& held) {
 CAF_TEST(nothing waits while little is on its way) {
   held_messages held;
   std::vector<peer_envelope> collected;
-  collected.push_back(append(1, 1, 900 << 10));
+  collected.push_back(append(1, 1, 500 << 10));
   collected.push_back(append(1, 2, 10));
   held.hold_back(collected, much - 1'000'000);
   CAF_CHECK_EQUAL(text_of(collected), "1:1 1:2 ");
@@ -63,9 +63,9 @@ CAF_TEST(answers that wait are counted apart from entries) {
 CAF_TEST(what is small passes what is large but not in its own partition) {
   held_messages held;
   std::vector<peer_envelope> collected;
-  collected.push_back(append(1, 1, 900 << 10));  // goes: little is on its way before it
-  collected.push_back(append(2, 1, 900 << 10));  // goes too, up to the bound
-  collected.push_back(append(3, 1, 900 << 10));
+  collected.push_back(append(1, 1, 500 << 10));  // goes: little is on its way before it
+  collected.push_back(append(2, 1, 500 << 10));  // goes too, up to the bound
+  collected.push_back(append(3, 1, 500 << 10));
   collected.push_back(append(3, 2, 10));
   collected.push_back(append(3, 9, 0));  // a heartbeat
   collected.push_back(append(4, 1, 10));
@@ -73,9 +73,9 @@ CAF_TEST(what is small passes what is large but not in its own partition) {
   raft::install_snapshot_request piece;
   piece.data = shared_bytes(std::string(256 << 10, 'p'));
   collected.push_back({partition_id{5}, piece});
-  held.hold_back(collected, 0);
+  held.hold_back(collected, 100 << 10);
   CAF_CHECK_EQUAL(text_of(collected), "1:1 2:1 3:9 4:1 - ");
-  CAF_CHECK(held.bytes() > (900 << 10));
+  CAF_CHECK(held.bytes() > (500 << 10));
   CAF_CHECK(!held.next(much));
 
   // Later ones of a partition stand after those that wait, also where little is on its way by then.

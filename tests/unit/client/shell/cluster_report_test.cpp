@@ -93,7 +93,7 @@ CAF_TEST(status says whether the cluster serves) {
                   "cluster      00ff\n"
                   "nodes        2 of 2 alive\n"
                   "partitions   1, 0 without a leader\n"
-                  "formats      1\n"
+                  "formats      9\n"
                   "healthy: every node answers and every partition has a leader 12ms\n");
   const auto degraded = formatted(status_answer{two_nodes(true, false)});
   CAF_CHECK(degraded.find("nodes        1 of 2 alive, down: n2\n") != std::string::npos);

@@ -3,7 +3,9 @@
 #include "caf/test/unit_test.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "tests/unit/core/kv/txn/transaction_manager_fixture.hpp"
@@ -33,23 +35,52 @@ struct fixture : transaction_manager_fixture {
   // What is asked of a key and not answered yet.
   const participant_read* read_of(const std::string& key) {
     for (const auto& [token, request] : own)
-      if (const auto* read = read_in(request.op); read != nullptr && read->key == key) return read;
+      if (const auto* read = read_in(request.op, key)) return read;
     for (const auto& [token, request] : remote)
-      if (const auto* read = read_in(request.op); read != nullptr && read->key == key) return read;
+      if (const auto* read = read_in(request.op, key)) return read;
     return nullptr;
   }
-  static const participant_read* read_in(const operation& op) { return std::get_if<participant_read>(&std::get<participant_request>(op).body); }
+  static const participant_read* read_in(const operation& op, const std::string& key) {
+    const auto& body = std::get<participant_request>(op).body;
+    if (const auto* read = std::get_if<participant_read>(&body)) return read->key == key ? read : nullptr;
+    const auto* batch = std::get_if<participant_reserve>(&body);
+    if (batch == nullptr) return nullptr;
+    const auto found = std::ranges::find(batch->reads, key, &participant_read::key);
+    return found != batch->reads.end() ? &*found : nullptr;
+  }
+  // The request for this key, if it asks for several.
+  const participant_reserve* batch_of(const std::string& key) {
+    const auto batch_in = [](const operation& op) { return std::get_if<participant_reserve>(&std::get<participant_request>(op).body); };
+    for (const auto& [token, request] : own)
+      if (read_in(request.op, key) != nullptr) return batch_in(request.op);
+    for (const auto& [token, request] : remote)
+      if (read_in(request.op, key) != nullptr) return batch_in(request.op);
+    return nullptr;
+  }
 
   void answer_read(const std::string& key, operation_response response) {
     for (const auto& [token, request] : own)
-      if (const auto* read = read_in(request.op); read != nullptr && read->key == key) return answer_own(token, std::move(response));
+      if (read_in(request.op, key) != nullptr) return answer_own(token, std::move(response));
     for (const auto& [token, request] : remote)
-      if (const auto* read = read_in(request.op); read != nullptr && read->key == key) return answer_remote(token, std::move(response));
+      if (read_in(request.op, key) != nullptr) return answer_remote(token, std::move(response));
     CAF_FAIL("nothing is asked of " << key);
   }
+  // A batch is answered once all its keys are found. Like a participant, this omits a value that is not wanted.
   void find(const std::string& key, std::optional<version> newest) {
-    answer_read(key, participant_response(read_answer{std::move(newest), wall_ms}));
+    const auto* read = read_of(key);
+    if (read == nullptr) CAF_FAIL("nothing is asked of " << key);
+    read_answer answer{std::move(newest), wall_ms};
+    if (answer.newest && answer.newest->value.size() > read->value_bytes_max)
+      answer.omitted_bytes = static_cast<std::uint32_t>(std::exchange(answer.newest->value, {}).size());
+    const auto* batch = batch_of(key);
+    if (batch == nullptr) return answer_read(key, participant_response(std::move(answer)));
+    found_keys[key] = std::move(answer);
+    if (!std::ranges::all_of(batch->reads, [&](const participant_read& one) { return found_keys.contains(one.key); })) return;
+    vote verdict{.is_yes = true, .why = {}, .prepared = {}};
+    for (const auto& one : batch->reads) verdict.found.push_back(std::move(found_keys.extract(one.key).mapped()));
+    answer_read(key, participant_response(std::move(verdict)));
   }
+  std::map<std::string, read_answer> found_keys;
 
   const std::vector<step_answer>& answers(std::uint64_t o) { return std::get<several_response>(replies.at(o)).answers; }
   static several_step gets(const std::vector<std::string>& keys) {
@@ -95,13 +126,12 @@ CAF_TEST(keys of a step are asked for at the same time and answered in the order
   CAF_CHECK_EQUAL(found, " zero three one ");
 }
 
-CAF_TEST(under locks a partition is asked for one key at a time) {
+CAF_TEST(under locks a partition is asked for its keys in one request) {
   pessimistic();
   const auto keys = keys_of({1, 1, 0});
   const auto o = ask(gets(keys));
-  CAF_CHECK(read_of(keys[0]) != nullptr && read_of(keys[1]) == nullptr && read_of(keys[2]) != nullptr);
+  CAF_CHECK(batch_of(keys[0]) != nullptr && batch_of(keys[1]) == batch_of(keys[0]) && read_of(keys[2]) != nullptr);
   find(keys[0], std::nullopt);
-  CAF_CHECK(read_of(keys[1]) != nullptr);
   find(keys[2], std::nullopt);
   CAF_CHECK_EQUAL(outcome(o), "none");
   find(keys[1], std::nullopt);
@@ -122,9 +152,7 @@ CAF_TEST(keys of one partition alone are asked for in order) {
   pessimistic();
   const auto keys = keys_of({1, 1});
   ask(gets(keys));
-  CAF_CHECK(read_of(keys[0])->order == wait_order::first);
-  find(keys[0], std::nullopt);
-  CAF_CHECK(read_of(keys[1])->order == wait_order::in_order);
+  for (const auto& key : keys) CAF_CHECK(read_of(key)->order == wait_order::in_order);
 }
 
 CAF_TEST(one that waits for two locks is aborted where it is stuck with one and wanted) {
