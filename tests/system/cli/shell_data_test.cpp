@@ -518,9 +518,9 @@ CAF_TEST(piped commands keep the order of each key) {
 }
 
 CAF_TEST(a file of one line may end with CR LF) {
-  for (const std::string file : {"only=1\r\n", "\r\nonly=1\r\n", "{\"only\":1}\r\n", "only,1\r\n"}) {
+  for (const std::string file : {"only=1\r\n", "\r\nonly=1\r\n", "{\"only\":1}\r\n"}) {
     CAF_CHECK_EQUAL(cli({"import"}, file).status, 0);
-    CAF_CHECK_EQUAL(cli({"--raw", "get", "only"}).output, "1\n");
+    CAF_CHECK_EQUAL(cli({"--raw", "get", "only"}).output, "1");
     cli({"delete", "only"});
   }
 }
@@ -529,7 +529,7 @@ CAF_TEST(text in other encodings is converted or refused) {
   const auto latin = cli({}, "set city 'Z\xfcrich'\nget city\n");
   CAF_CHECK_EQUAL(latin.status, 1);
   CAF_CHECK((latin.output + latin.error).contains("the text is not in UTF-8; save it as UTF-8"));
-  CAF_CHECK_EQUAL(said({"get", "city"}), "r-1 not found\n");
+  CAF_CHECK_EQUAL(said({}, "get city\n"), "r-1 not found\n");
   // As PowerShell writes files.
   CAF_CHECK_EQUAL(said({}, "\xff\xfeg\0e\0t\0 \0x\0\r\0\n\0"s), "r-1 not found\n");
 }

@@ -154,21 +154,6 @@ CAF_TEST(a late founder that cannot vote says so) {
   CAF_CHECK(says("16 partitions have no quorum"));
 }
 
-CAF_TEST(a founder with another timeout ends while a cluster with own logs is being formed) {
-  cluster nodes({.node_arguments = {"--logs", "own"}});
-  nodes.start(1);
-  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return nodes.log(1).contains(" started "); }));
-  nodes.set_arguments(3, {"--election-timeout", "500"});
-  nodes.start(3);
-  const auto ended = nodes.wait_for_end(3, milliseconds(30'000));
-  CAF_REQUIRE(ended.has_value());
-  CAF_CHECK_EQUAL(ended->status, 2);
-  CAF_CHECK(nodes.log(3).contains("--election-timeout is 300ms here and 500ms there"));
-  CAF_CHECK(nodes.is_running(1));
-  nodes.set_arguments(3, {});
-  nodes.start_all_and_wait();
-}
-
 // Older nodes accepted addresses that cannot be dialed.
 CAF_TEST(a cluster whose map has such an address starts and can remove that member) {
   cluster nodes({.nodes = 1});

@@ -64,7 +64,7 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   CAF_CHECK_EQUAL(broken->status, 3);
   CAF_CHECK(nodes.log(1).contains("check failed"));
   CAF_CHECK(nodes.log(1).contains("stack trace:"));
-  CAF_CHECK(nodes.log(1).contains("kahuna::txn::transaction_manager_core::"));
+  CAF_CHECK(nodes.log(1).contains("ask_for_votes"));
 }
 
 #ifndef KAHUNA_SANITIZED
@@ -80,7 +80,7 @@ CAF_TEST(a crash prints a stack trace) {
     const auto trace = log.find("stack trace:");
     CAF_REQUIRE(trace != std::string::npos);
     // The signal goes to the first thread.
-    CAF_CHECK(log.find("# main", trace) != std::string::npos);
+    CAF_CHECK(log.find(" main ", trace) != std::string::npos);
   }
 }
 #endif

@@ -16,7 +16,6 @@ namespace {
 struct fake_cluster {
   static constexpr routing::hash_slices slices{4};
   std::map<std::string, std::string> parts[slices.partitions];
-  bool knows_empty_prefix = true;
   std::size_t page_keys = 3;
   std::map<std::uint32_t, timestamp> settled;  // the moment of its first answer
   std::size_t scans = 0;
@@ -42,7 +41,6 @@ struct fake_cluster {
     ++scans;
     if (failure) return *failure;
     if (!scan.prefix.starts_with(readable)) return error{errc::permission_denied, "prefix [" + scan.prefix + "]"};
-    if (scan.prefix.empty() && !knows_empty_prefix) return error{errc::invalid_argument, "prefix is empty"};
     if (scan.view.visible != timestamp{} && settled.contains(scan.partition.value))
       CAF_CHECK_EQUAL(scan.view.visible, settled.at(scan.partition.value));
     kv::list_response page;
@@ -130,8 +128,7 @@ CAF_TEST(keys come in order over all partitions) {
   }
 }
 
-CAF_TEST(nodes that know no empty prefix are asked by first bytes) {
-  knows_empty_prefix = false;
+CAF_TEST(the empty prefix has the keys of all first bytes) {
   set("\x01");
   set("\xff");
   CAF_CHECK_EQUAL(read(""), "\x01 " + all + " \xff");

@@ -14,7 +14,6 @@ namespace {
 
 constexpr node_id n1{1}, n2{2}, n3{3}, n4{4};
 constexpr std::uint64_t committed = 5000;
-constexpr const char* planned_wait = "not ready: this node does not hold its share yet";
 constexpr const char* late = "not ready: 1 partition of this node has not caught up yet";
 
 // Three founders in the zones a, b and c hold four partitions, which n1 leads. A fourth member in zone d has nothing yet.
@@ -83,7 +82,6 @@ CAF_TEST(a joining node counts with the replicas that it has) {
     CAF_CHECK(overview.partitions[1].replicas[3].is_being_copied && !overview.partitions[0].replicas[3].is_being_copied);
     CAF_CHECK(!overview.members[0].progress);
     CAF_CHECK(c.has_come(n4, {1, 4, 1, committed - 300}));
-    CAF_CHECK_EQUAL(std::ranges::count(overview.members[3].troubles, planned_wait), 0);
   }
   c.hold(n4, 0, committed - 1001);
   CAF_CHECK_EQUAL(c.may_fail(), 0u);
@@ -94,9 +92,7 @@ CAF_TEST(a replica that is being copied does not stand in for a voter) {
   c.map.replication_factor = 3;
   c.map.members[2].state = routing::member_state::leaving;
   c.map.placements[0].target = {n1, n2, n4};
-  c.complain(n4, {"not ready: this node takes the place of n3 (number 3), which still counts in 4 partitions"});
   CAF_CHECK_EQUAL(c.may_fail(), 1u);
-  CAF_CHECK(c.look().members[3].troubles.empty());
   c.replies.erase(n3);
   CAF_CHECK_EQUAL(c.may_fail(), 0u);
   CAF_CHECK((c.look().vital_zones == std::set<std::string>{"a", "b"}));

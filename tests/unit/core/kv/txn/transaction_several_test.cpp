@@ -152,7 +152,11 @@ CAF_TEST(keys of one partition alone are asked for in order) {
   pessimistic();
   const auto keys = keys_of({1, 1});
   ask(gets(keys));
-  for (const auto& key : keys) CAF_CHECK(read_of(key)->order == wait_order::in_order);
+  for (const auto& key : keys) CAF_CHECK(read_of(key)->order == wait_order::first);
+  for (const auto& key : keys) find(key, std::nullopt);
+  const auto later = keys_of({1, 1, 1}).back();
+  ask(gets({later}));
+  CAF_CHECK(read_of(later)->order == wait_order::in_order);
 }
 
 CAF_TEST(one that waits for two locks is aborted where it is stuck with one and wanted) {
