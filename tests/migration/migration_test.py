@@ -1,4 +1,4 @@
-"""The killed clusters and the backups of all released format levels open whole (tests/golden/record.py).
+"""The killed clusters and the backups that tests/golden/record.py has recorded open whole.
 
   migration_test.py BIN [PATTERN…]
 
