@@ -110,8 +110,10 @@ open_failure unreadable_file(const std::string& file, const small_file& read) {
 // What the identity has no room for. A crash between the two writes leaves the newer one here.
 std::optional<open_failure> read_newest_map(const std::string& path, identity& id) {
   if (!has_newest_map(id)) return std::nullopt;
-  const auto file = path + '/' + newest_map_name;
-  const auto read = read_small_file(file);
+  const auto file = path + '/' + newest_map_name, aside = path + '/' + data_directory::damaged_name + '/';
+  auto read = read_small_file(file);
+  // A crash in put_aside() can leave the map in the other folder, where the identity arrives last.
+  if (read.is_missing() && read_small_file(aside + identity_name).is_missing()) read = read_small_file(aside + newest_map_name);
   if (read.is_unreadable()) return unreadable_file(file, read);
   auto newest = decode_record<routing::partition_map>(newest_map_name, read.contents);
   if (!newest) return damage(file + ": is damaged (" + newest.error().message + "); restore it from a copy, or replace this node");
