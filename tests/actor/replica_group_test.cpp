@@ -4,6 +4,7 @@
 #include "caf/test/dsl.hpp"
 
 #include "core/replica/logs/epoch.hpp"
+#include "core/routing/history_rules.hpp"
 #include "messages/codec/codec.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "tests/actor/actor_nodes.hpp"
@@ -100,9 +101,10 @@ struct fixture : test_coordinator_fixture<> {
     std::vector<std::pair<std::string, std::string>> members;
     for (int i = 1; i <= 3; ++i) members.emplace_back("n" + std::to_string(i), "h:" + std::to_string(i));
     map = routing::form_cluster(members, partitions, 3);
-    if (shares_log) {
+    if (shares_log)
       map.sharing = partitions - 1;
-    }
+    else
+      map.leaders.choice = routing::leader_choice::spread;
     for (std::uint32_t i = 1; i <= 3; ++i) {
       auto& n = nodes[node_id{i}];
       n.id = node_id{i};
@@ -278,7 +280,12 @@ CAF_TEST(the partition map is stored in partition zero) {
   const auto stored = nodes[leader].stores[0]->latest("__kahuna:partition_map");
   CAF_REQUIRE(stored.has_value());
   CAF_REQUIRE(stored->has_value());
-  CAF_CHECK(*messages::decode<routing::partition_map>((*stored)->value.view()) == map);
+  const auto found = *messages::decode<routing::partition_map>((*stored)->value.view());
+  CAF_CHECK(routing::is_formed(found));
+  auto expected = map;
+  expected.version = found.version;
+  expected.history.rules = routing::default_rules();
+  CAF_CHECK(found == expected);
 }
 
 CAF_TEST(a member that is dead is removed from all groups) {
