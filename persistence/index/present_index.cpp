@@ -202,7 +202,9 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
       if (change.stamp <= applied) rest.emplace(change.stamp, change.key);
     };
     const auto check = [&](const kv::change_row& change) {
-      if (change.stamp > applied || rows == rows_max) {
+      // Several rows may have one stamp and key. A slice that ended among its first ones would make no progress.
+      const bool is_at_start = rows != 0 && change.stamp == progress_->expiry_stamp && change.key == progress_->expiry_key;
+      if (change.stamp > applied || (rows >= rows_max && !is_at_start)) {
         stop_at(change);
         return false;
       }
