@@ -281,9 +281,7 @@ CAF_TEST(the partition map is stored in partition zero) {
   CAF_REQUIRE(stored.has_value());
   CAF_REQUIRE(stored->has_value());
   const auto found = *messages::decode<routing::partition_map>((*stored)->value.view());
-  CAF_CHECK(routing::is_formed(found));
   auto expected = map;
-  expected.version = found.version;
   expected.history.rules = routing::default_rules();
   CAF_CHECK(found == expected);
 }
