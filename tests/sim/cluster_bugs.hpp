@@ -122,7 +122,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"redis.cut_pipeline_not_kept", "a late copy of a pipeline runs the writes before which an earlier copy has ended", "fixed plain calm redis whole=4 append_clients=3 partitions=4 think=3 doubled=100 late=8"},
     {"transaction.reserved_writes_not_logged", "the anchor's decision lacks the writes of the other participants", "fixed plain whole=3 partitions=3 loss=8"},
     {"cold.miss_taken_for_damage", "a read that would wait for the disk is answered with its error", "cold=1"},
-    {"cold.fetch_misses_unwritten_version", "a fetch caches a version that a newer one, not yet written out, has replaced", "fixed plain calm cold=1 ephemeral=0 keys=8"},
+    {"cold.fetch_misses_unwritten_version", "a fetch caches a version that a newer one, not yet written out, has replaced", "fixed plain slices=1 keys=6 ephemeral=0 crashes=300 cold=1"},
     {"cold.outdated_fetch_cached", "a fetch caches a version whose key has changed meanwhile", "fixed plain calm cold=1 ephemeral=0 keys=8 followers=100 unwritten=1 flushes=20"},
     {"follower.reads_before_it_has_applied", "a follower answers before it has applied what its leader has named", "fixed plain followers"},
     {"follower.reads_ahead_of_its_leader", "a follower shows a write that its leader has not applied", "fixed plain calm followers=50 slices partitions=1 keys=1 ephemeral=0 register_clients=6 think=40 delay=2 disk=1"},
