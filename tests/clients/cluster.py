@@ -53,9 +53,16 @@ def programs_or(built: str) -> str:
     return os.path.abspath(os.environ.get("KAHUNA_BIN") or built)
 
 
+def programs_with_hooks() -> str:
+    """The folder of this build's programs, or an empty text if they have no test hooks."""
+    folder = os.environ.get("KAHUNA_BIN_WITH_HOOKS", str(Path(__file__).resolve().parents[2] / "build/dev/bin"))
+    assert folder != "undeclared", "this test may start before these programs are built; name it in client_test_runs() in CMakeLists.txt"
+    return folder
+
+
 def use_test_hooks_or_skip(case: unittest.TestCase) -> None:
     """Until the case ends, this build's programs are those under test. The case is skipped if they have no planted defects."""
-    folder = os.environ.get("KAHUNA_BIN_WITH_HOOKS", str(Path(__file__).resolve().parents[2] / "build/dev/bin"))
+    folder = programs_with_hooks()
     if not folder:
         case.skipTest("this case needs the test hooks of a debug build")
     setting = mock.patch.dict(os.environ, KAHUNA_BIN=folder)

@@ -11,10 +11,11 @@ import unittest
 from unittest import mock
 
 from servers import PATIENCE_SECONDS, Cluster, end_with_parent, start_cluster, wait_for
+from cluster import programs_with_hooks
 from resp import OK, Connection
 
 # Programs without test hooks ignore this limit, and make each case wait for three minutes.
-if with_hooks := os.environ.get("KAHUNA_BIN_WITH_HOOKS"):
+if with_hooks := programs_with_hooks():
     os.environ["KAHUNA_BIN"] = with_hooks
 os.environ["KAHUNA_HISTORY_HELD_MS"] = "200"
 REMOVAL_SECONDS = 300
@@ -23,11 +24,6 @@ REMOVAL_SECONDS = 300
 def attempt(cluster: Cluster, *words: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([*cluster.command("kahuna-cli"), "--timeout", "30s", *words], capture_output=True, text=True,
                           stdin=subprocess.DEVNULL, timeout=PATIENCE_SECONDS)
-
-
-def start_at_newest_level() -> Cluster:
-    cluster = start_cluster()
-    return cluster
 
 
 def keys_of(cluster: Cluster) -> dict[str, tuple[str, int]]:
@@ -58,7 +54,7 @@ class Watches(unittest.TestCase):
 
 class Rules(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(start_at_newest_level())
+        self.cluster = self.enterContext(start_cluster())
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
 
     def said(self, *words: str, status: int = 0, cluster: Cluster | None = None) -> str:
@@ -82,7 +78,7 @@ class Rules(unittest.TestCase):
         wait_for(f"the refusal of {' '.join(words)}", is_refused, REMOVAL_SECONDS)
 
     def follow(self) -> Cluster:
-        standby = self.enterContext(start_at_newest_level())
+        standby = self.enterContext(start_cluster())
         command = [*standby.command("kahuna-cli"), "--timeout", "30s", "restore", self.folder, "follow"]
         follower = self.enterContext(subprocess.Popen(command, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent))
         self.addCleanup(follower.kill)
@@ -211,7 +207,7 @@ class Rules(unittest.TestCase):
         self.assertIn("2 keys left out", self.said("restore", self.folder, "by", "prefix", "", "yes"))
         self.assertIn("nothing was restored", self.said("restore", self.folder, "key", "cache/old", "yes", status=1))
 
-        with start_at_newest_level() as restored:
+        with start_cluster() as restored:
             restored.run("cluster", "set", "history", "redis1:", "2h")
             self.assertIn(f"lacks {omitted}", self.said("restore", self.folder, "without", "waiting", cluster=restored))
             self.assertEqual(rules_of(restored), {**rules_of(self.cluster), "redis1:": (7_200_000, 0, True)})
