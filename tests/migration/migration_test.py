@@ -189,7 +189,8 @@ class KilledCluster(Recording):
         """Leaves the directory as a crash between the two writes of the lift does."""
         lifted = shutil.copytree(member.directory, self.folder / "lifted")
         member.start(lifted)
-        member.wait_for("/health")
+        # The http port answers before the stores are open.
+        wait_for("the node to start", lambda: " started " in member.directory.with_suffix(".log").read_text())
         member.kill()
         before = files_of(member.directory).get(Path("newest-map"))
         self.assertNotEqual((lifted / "newest-map").read_bytes(), before, "the node has not stored a lifted map")

@@ -18,12 +18,12 @@ STORED_FIELDS = {"status", "key", "value", "revision", "modified", "expires", "c
 
 # Each row has the level from which it applies, the writes, and the reads that show them. `%` stands for the name of a round.
 ROUND = (
-    (1, ["set %/plain one", "set %/plain two", "set %/plain three"], ["get %/plain", "get %/plain at 0", "get %/plain at 1"]),
-    (1, ["set %/gone once", "delete %/gone"], ["get %/gone", "get %/gone at 0"]),
-    (1, ["set %/back once", "delete %/back", "set %/back again"], ["get %/back at 0"]),
-    (1, ["set %/expired soon ex 1", f"set %/lasting long ex {CENTURY_MS}"], ["get %/expired", "get %/expired at 0"]),
-    (1, ["set %/extended a", "set %/extended b cmp a", f"extend %/extended {CENTURY_MS}"], ["get %/extended"]),
-    (1, ['set %/empty ""', f"set %/long {1100 * 'v'}"], ["get %/empty"]),
+    (1, ["set %/plain 'one'", "set %/plain 'two'", "set %/plain 'three'"], ["get %/plain", "get %/plain at 0", "get %/plain at 1"]),
+    (1, ["set %/gone 'once'", "delete %/gone"], ["get %/gone", "get %/gone at 0"]),
+    (1, ["set %/back 'once'", "delete %/back", "set %/back 'again'"], ["get %/back at 0"]),
+    (1, ["set %/expired 'soon' ex 1", f"set %/lasting 'long' ex {CENTURY_MS}"], ["get %/expired", "get %/expired at 0"]),
+    (1, ["set %/extended 'a'", "set %/extended 'b' cmp 'a'", f"extend %/extended {CENTURY_MS}"], ["get %/extended"]),
+    (1, ['set %/empty ""', f"set %/long {1100 * 'v'!r}"], ["get %/empty"]),
     (1, ["begin", *(f"set %-{number}/key {number}" for number in range(8)), "commit"], ["get by bucket %-0"]),
     (3, ["add %/counter 5", "add %/counter 2"], ["get %/counter at 0"]),
     (3, ["user add %-ann with secret", "role add %-web", "grant read, write on prefix %/ to %-web", "grant role %-web to %-ann"],
@@ -65,7 +65,7 @@ class Contents:
     def write_round(self, name):
         rows = [row for row in ROUND if row[0] <= self.level]
         with self.nodes.shell() as shell:
-            began = shell.ask(f"set {name}/began here")["modified"]
+            began = shell.ask(f"set {name}/began 'here'")["modified"]
             for command in (command for _, writes, _ in rows for command in writes):
                 shell.ask(command.replace("%", name))
             if self.level >= 5 and not self.nodes.is_secured:
@@ -93,14 +93,14 @@ class Contents:
     def write_expiring(self):
         with self.nodes.shell() as shell:
             for key in EXPIRING_KEYS:
-                shell.ask(f"set {key} soon ex {EXPIRING_MS}")
+                shell.ask(f"set {key} 'soon' ex {EXPIRING_MS}")
                 self.expected["expiring"][key] = shell.ask(f"get {key}")["expires"]
 
     def write_ballast(self, bucket, count, size):
         """These values make a snapshot or the build of an index take several steps, and compress to almost nothing."""
         with self.nodes.shell() as shell:
             for number in range(count):
-                shell.ask(f"set {bucket}/{number} {size * 'v'}")
+                shell.ask(f"set {bucket}/{number} {size * 'v'!r}")
                 self.expected["ballast"][f"{bucket}/{number}"] = size
 
     def plan_transfers(self, partitions, count, pause):

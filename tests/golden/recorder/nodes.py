@@ -148,12 +148,10 @@ class Nodes:
         wait_for(f"a cluster of level {level}", serves, pause=0.3)
         self.relay.names = self.map_of(next(iter(self.running))).names
 
-    def probe(self, asked, prober, level):
-        """Returns the frames with which a node of this level answers the probe of a member with a newer program."""
-        answers = {"asked": asked, "welcome": self._answer(asked, prober, 1, WELCOME)}
-        if level < NEWER_LEVEL:
-            answers["refusal"] = self._answer(asked, prober, NEWER_LEVEL, REFUSAL)
-        return answers
+    def probe(self, asked, prober):
+        """Returns the frames with which a node answers the probe of a member with a newer program."""
+        return {"asked": asked, "welcome": self._answer(asked, prober, 1, WELCOME),
+                "refusal": self._answer(asked, prober, NEWER_LEVEL, REFUSAL)}
 
     def _answer(self, asked, prober, level_min, kind):
         own = identity_of(self.folder / prober)

@@ -53,10 +53,10 @@ def grow_from_snapshots(nodes, level, partitions):
     with nodes.shell() as shell:
         def has_dropped_entries():
             for _ in range(20):
-                last = shell.ask(f"set {key} {500_000 * 'v'}")["revision"]
+                last = shell.ask(f"set {key} {500_000 * 'v'!r}")["revision"]
             return all(log_start_of(nodes.folder / name, 0) for name in founders) and last
         last = wait_for("the founders to drop entries", has_dropped_entries)
-        shell.ask(f"set {key} small")
+        shell.ask(f"set {key} 'small'")
         wait_for("the history to be removed", lambda: shell.attempt(f"get {key} at {last}")["status"] != "found", pause=1)
     for name in FIVE:
         wait_for(f"{name} to be added", lambda: nodes.attempt(f"cluster add {name}={nodes.address(name)}")["status"] != "error")
@@ -89,7 +89,7 @@ def moving(nodes, level, programs_of):
     before = wait_for("the replicas to rest", settled_map)
     voters = [before.names[number] for number in before.placements[0].voters]
     leaving, (receiver, dead) = voters[0], (name for name in FIVE if name not in voters)
-    probe = nodes.probe(leaving, dead, level) if level < NEWER_LEVEL else None
+    probe = nodes.probe(leaving, dead) if level < NEWER_LEVEL else None
     nodes.end([dead])
     has_piece = threading.Event()
 
@@ -129,13 +129,15 @@ def upgrading(nodes, level, programs_of):
             nodes.start(name)
         nodes.wait_until_serving(level - 1)
     wait_for("the level to be noted", lambda: all(nodes.map_of(name).noted_level == level for name in FIVE[:4]))
-    probe = nodes.probe("n1", dead, level) if level <= NEWER_LEVEL else None
+    probe = nodes.probe("n1", dead) if level < NEWER_LEVEL else None
     nodes.end([dead])
     contents.write_round("second")
     kill_under_transfers(nodes, contents, partitions, nodes.relay.cut)
     if nodes.map_of(dead).noted_level == level:
         raise NotReached(f"{dead} has noted the level")
-    wanted = {states.UNAPPLIED, states.NOTED, states.MAPS, *promises_of(level - 1), *missing_lists(level - 1)}
+    # The programs of level 8 make no reservations while their cluster has level 7.
+    promises = {states.PREPARED} if level == 8 else promises_of(level - 1)
+    wanted = {states.UNAPPLIED, states.NOTED, states.MAPS, *promises, *missing_lists(level - 1)}
     return {"members": FIVE, "dead": dead, "probe": probe, "states": wanted, **contents.expected}
 
 
@@ -229,6 +231,8 @@ def backups(nodes, level, programs_of):
                 shell.ask(command)
             subprocess.run([*nodes.shell_command(), "backup", nodes.folder / "backups"], check=True, capture_output=True)
         answers = {**contents.expected["answers"], "scan by prefix edited": stored_part(shell.ask("scan by prefix edited"))}
+    if level == 5:
+        del answers["user show second-ann"]  # Only a full backup of this level has users.
     # A backup has no history and no locks.
     return {"answers": {command: answer for command, answer in answers.items() if command.startswith(("scan", "user"))}}
 
