@@ -76,6 +76,35 @@ std::string data_store::session_key(std::uint64_t number) const {
   return key;
 }
 
+// If only the cluster's own keys exist, which are never watched, the list misses nothing. History that was collected is known
+// by its time.
+void data_store::begin_list() {
+  const auto is_missing_some = [&] {
+    const waiting_reads waiting;
+    const auto all = prefix();
+    const auto own = all + std::string(routing::reserved_prefix);
+    const auto cursor = unwritten_.cursor(family::main, range_of_prefix(all), reading::once);
+    cursor->seek(all);
+    if (cursor->is_valid() && cursor->key().starts_with(own)) {
+      auto past = own;
+      ++past.back();
+      cursor->seek(past);
+    }
+    return cursor->is_valid() || cursor->damage().has_value();
+  };
+  changes_.begin(applied_.stamp != timestamp{} && is_missing_some() ? applied_.stamp : timestamp{});
+}
+
+void data_store::begin_index() {
+  const auto is_empty = [&] {
+    const waiting_reads waiting;
+    const auto cursor = unwritten_.cursor(family::main, range_of_prefix(prefix()), reading::once, stepping::with_gaps);
+    cursor->seek(prefix());
+    return !cursor->is_valid() && !cursor->damage();
+  };
+  index_.begin(applied_.stamp, is_empty());
+}
+
 void data_store::apply(const kv::applied_effects& effects) {
   KAHUNA_CHECK(effects.index == applied_.index + 1, effects.index, applied_.index);
   if (!changes_.has_begun()) begin_list();
@@ -106,12 +135,12 @@ void data_store::erase_old_changes() {
 }
 
 std::optional<error> data_store::tend_index() {
-  const bool has_expiries = has_all_expiries();
+  begin_list_at_rest();
   if (!changes_.has_begun()) return std::nullopt;
   if (!index_.has_begun()) begin_index();
   if (auto damage = index_.erase_expired(applied_.stamp))
     return error{damage->code, "partition " + std::to_string(partition_.value) + ": " + damage->message};
-  if (has_expiries && index_.building_after() != nullptr)
+  if (has_all_expiries() && index_.building_after() != nullptr)
     if (auto damage = build_index()) return damage;
   // An idle partition would keep the erasures here, and the store would first see them at the next stop.
   const bool is_idle = std::exchange(tended_at_, applied_.index) == applied_.index;

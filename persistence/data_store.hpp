@@ -181,12 +181,12 @@ class data_store final : public kv::partition_store {
   std::string session_key(std::uint64_t number) const;
   void put(const kv::session_changes& changes);
   void erase_void_expiries();
+  void begin_list();
+  void begin_index();
   error damaged(std::string_view key, const std::string& what) const { return damaged_key(partition_, key, what); }
 
   // --- migration/missing_rows.cpp
   void begin_list_at_rest();
-  void begin_list();
-  void begin_index();
   std::optional<error> build_index();
 
   // --- data_versions.cpp

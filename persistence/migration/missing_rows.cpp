@@ -3,7 +3,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/routing/partition_map.hpp"
 #include "persistence/data_store.hpp"
 
 namespace kahuna::persistence {
@@ -18,25 +17,6 @@ constexpr std::size_t older_version_bytes = 512;
 // An empty store has nothing to list, and begins with its first entry.
 void data_store::begin_list_at_rest() {
   if (!changes_.has_begun() && applied_.stamp != timestamp{}) begin_list();
-}
-
-// If only the cluster's own keys exist, which are never watched, the list misses nothing. History that was collected is known
-// by its time.
-void data_store::begin_list() {
-  const auto is_missing_some = [&] {
-    const waiting_reads waiting;
-    const auto all = prefix();
-    const auto own = all + std::string(routing::reserved_prefix);
-    const auto cursor = unwritten_.cursor(family::main, range_of_prefix(all), reading::once);
-    cursor->seek(all);
-    if (cursor->is_valid() && cursor->key().starts_with(own)) {
-      auto past = own;
-      ++past.back();
-      cursor->seek(past);
-    }
-    return cursor->is_valid() || cursor->damage().has_value();
-  };
-  changes_.begin(applied_.stamp != timestamp{} && is_missing_some() ? applied_.stamp : timestamp{});
 }
 
 bool data_store::has_all_expiries() {
@@ -64,16 +44,6 @@ std::optional<error> data_store::list_older_expiries() {
   changes_.note_older_upto(bytes < older_bytes_max_ ? std::nullopt : std::optional(std::move(upto)));
   unwritten_.keep_pace();
   return std::nullopt;
-}
-
-void data_store::begin_index() {
-  const auto is_empty = [&] {
-    const waiting_reads waiting;
-    const auto cursor = unwritten_.cursor(family::main, range_of_prefix(prefix()), reading::once, stepping::with_gaps);
-    cursor->seek(prefix());
-    return !cursor->is_valid() && !cursor->damage();
-  };
-  index_.begin(applied_.stamp, is_empty());
 }
 
 // Entries write the rows of their keys meanwhile, on both sides of the place that the build has reached.
