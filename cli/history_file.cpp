@@ -34,11 +34,11 @@ std::vector<std::string> read_lines(const fs::path& path) {
 void replace(const fs::path& path, const std::vector<std::string>& lines) {
   std::string bytes;
   for (const auto& line : lines) bytes += line + '\n';
-  const auto beside = path.string() + "." + std::to_string(::getpid());
-  const owned_descriptor fd(::open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
+  const auto temporary = path.string() + "." + std::to_string(::getpid());
+  const owned_descriptor fd(::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (fd < 0) return;
   const bool is_written = write_all(fd, bytes) == bytes.size();
-  if (!is_written || ::rename(beside.c_str(), path.c_str()) != 0) ::unlink(beside.c_str());
+  if (!is_written || ::rename(temporary.c_str(), path.c_str()) != 0) ::unlink(temporary.c_str());
 }
 
 }  // namespace

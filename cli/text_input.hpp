@@ -62,7 +62,7 @@ class text_buffer : public std::streambuf {
 // Errors that follow the name of an input.
 inline constexpr const char* broken_utf16 = " has half a character of UTF-16, so it is damaged or cut off; get a whole copy";
 inline constexpr const char* has_nul_bytes =
-    " has NUL bytes, so it is not text in UTF-8; save it as UTF-8, or as UTF-16 with a byte-order mark";
+    " has NUL bytes, so it is not UTF-8 text; save it as UTF-8, or as UTF-16 with a byte-order mark";
 
 // Whether the text has several lines, and only carriage returns between them.
 bool has_cr_line_ends(std::string_view text);

@@ -6,7 +6,6 @@
 
 #include "config/node_options.hpp"
 #include "core/base/errc.hpp"
-#include "core/base/errc.hpp"
 
 namespace kahuna::persistence {
 struct open_failure;

@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
     std::this_thread::sleep_for(std::chrono::milliseconds(50));  // until the customer has paid
     const auto asked = std::chrono::steady_clock::now();
     // On the condition of our revision: without it this would renew the reservation of whoever came after us.
-    const auto renewed = kahuna->extend({.key = "seats/12a", .expires = kept, .if_revision = taken->revision});
+    const auto renewed = kahuna->extend({.key = "seats/12a", .if_revision = taken->revision, .expires = kept});
     if (renewed && renewed->is_extended) {
       safe_until = asked + kept;
       ++renewals;

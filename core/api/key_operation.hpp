@@ -191,9 +191,9 @@ struct extend_request {
 
   std::string key{};
   durability space = durability::persistent;
-  std::chrono::milliseconds expires{0};  // from when the leader takes the command; 0 removes the expiry
   std::optional<shared_bytes> if_value{};  // as in set_request
   std::optional<std::int64_t> if_revision{};
+  std::chrono::milliseconds expires{0};  // from when the leader takes the command; 0 removes the expiry
 
   std::int64_t lifetime_ms() const { return expires.count(); }
 

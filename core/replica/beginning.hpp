@@ -1,9 +1,8 @@
 // How a replica begins that has no data yet. Pure.
 //
 // A cluster is formed *as planned*: its guests begin in their hosts' logs, and the planned leaders campaign first. Founders
-// with
-// `--logs own` begin with a log for each partition. The two ways would give a partition two logs,
-// so nodes that differ in it open no link, and a founder that has never voted changes its way.
+// with `--logs own` begin with a log for each partition. The two ways would give a partition two logs, so nodes that differ in
+// it open no link, and a founder that has never voted changes its way.
 #pragma once
 
 #include <compare>

@@ -79,10 +79,10 @@ bool is_about_the_refused(std::string_view reason) {
 
 bool is_by_outdated_node(const refusal& said) { return said.reason.message.starts_with(no_common_version_words); }
 
-error explained(const refusal& said) {
+error explained(const refusal& said, const std::string& address) {
   if (!is_by_outdated_node(said)) return said.reason;
-  return {said.reason.code, "the node runs a release older than " + std::string(previous_release) +
-                                ", to which this program does not speak; upgrade the nodes first"};
+  return {said.reason.code, "the node at " + address + " runs a release older than " + std::string(previous_release) +
+                                ", to which this program does not speak; stop all such nodes, and upgrade them"};
 }
 
 std::optional<std::string> check_welcome(const welcome& received) {

@@ -3,7 +3,6 @@
 #define FAIL CAF_FAIL
 #include "caf/test/dsl.hpp"
 
-#include "core/replica/logs/epoch.hpp"
 #include "core/routing/history_rules.hpp"
 #include "messages/codec/codec.hpp"
 #include "core/replica/logs/epoch.hpp"

@@ -19,8 +19,8 @@ std::optional<std::string> remark_on_last_line(std::string_view last_line, bool 
 // Whether the file's name says that it is a .env file.
 bool has_env_name(std::string_view path);
 
-// Returns env, csv or json; only the parsed JSON tells whether it is of Consul or etcd. Throws a file_mistake that lists the
-// formats if it is none of them. `path` is empty for standard input.
+// Returns env, csv or json. The reader of JSON recognizes the exports of Consul and etcd. For any other text, this function
+// throws a file_mistake that lists the formats. `path` is empty for standard input.
 file_format guess_format(std::string_view text, std::string_view path, const reading_options& options);
 
 }  // namespace kahuna::cli::formats

@@ -24,7 +24,7 @@ inline bool is_utf8(std::string_view bytes) { return valid_utf8_bytes(bytes) == 
 inline bool is_utf8_text(std::string_view bytes) { return is_utf8(bytes) && bytes.find('\0') == std::string_view::npos; }
 
 // Errors that follow the name of a file.
-inline constexpr const char* not_utf8_text = " is not text in UTF-8; save it as UTF-8";
+inline constexpr const char* not_utf8_text = " is not UTF-8 text; save it as UTF-8";
 inline constexpr const char* ends_lines_with_cr = " has a carriage return (CR) as a line end; save it with LF or CR LF";
 
 // Returns the length of the first sequence, 0 if it is malformed. Requires non-empty `bytes`.

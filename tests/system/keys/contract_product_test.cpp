@@ -176,7 +176,7 @@ class product {
             if (cmp == values.end()) break;
           }
     for (const std::int64_t ms : {std::int64_t{0}, hour_ms, std::int64_t{3'155'760'000'000}, std::int64_t{3'155'760'000'001}, std::int64_t{-1}}) {
-      add(from, kv::extend_request{"", space_, std::chrono::milliseconds(ms)}, "extend " + std::to_string(ms));
+      add(from, kv::extend_request{.space = space_, .expires = std::chrono::milliseconds(ms)}, "extend " + std::to_string(ms));
       kv::set_request set;
       set.value = "";
       set.expires = std::chrono::milliseconds(ms);

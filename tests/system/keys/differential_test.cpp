@@ -92,7 +92,7 @@ class comparison {
     if (pick < 70) return kv::get_request{key, space, static_cast<std::int64_t>(dice_.below(60))};
     if (pick < 78) return kv::exists_request{key, space};
     if (pick < 86) return with_conditions(kv::delete_request{key, space});
-    if (pick < 93) return with_conditions(kv::extend_request{key, space, std::chrono::hours(dice_.chance(1, 2) ? 0 : 1)});
+    if (pick < 93) return with_conditions(kv::extend_request{.key = key, .space = space, .expires = std::chrono::hours(dice_.chance(1, 2) ? 0 : 1)});
     kv::add_request add{key, space, static_cast<std::int64_t>(dice_.below(9)) - 4};
     if (dice_.chance(1, 3)) add.max = static_cast<std::int64_t>(dice_.below(9));
     return add;

@@ -105,12 +105,12 @@ CAF_TEST(a key is there until its moment and not after it) {
     // A machine that is held up lets the first moment pass before the key is extended: then it is set once more.
     const auto set_and_extend = [&](const std::string& key, std::int64_t expires_ms) {
       CAF_REQUIRE(connection.set(expiring(key, 150, space)).has_value());
-      return must(connection.extend({key, space, std::chrono::milliseconds(expires_ms)})).is_extended;
+      return must(connection.extend({.key = key, .space = space, .expires = std::chrono::milliseconds(expires_ms)})).is_extended;
     };
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("longer", 3'600'000); }));
     CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("for-ever", 0); }));
     CAF_REQUIRE(connection.set(expiring("shorter", 3'600'000, space)).has_value());
-    CAF_CHECK(must(connection.extend({"shorter", space, std::chrono::milliseconds(1)})).is_extended);
+    CAF_CHECK(must(connection.extend({.key = "shorter", .space = space, .expires = std::chrono::milliseconds(1)})).is_extended);
     CAF_REQUIRE(connection.set(expiring("set-again", 150, space)).has_value());
     CAF_CHECK(must(connection.set(expiring("set-again", 0, space))).is_set);
     CAF_REQUIRE(connection.set(expiring("witness", 151, space)).has_value());

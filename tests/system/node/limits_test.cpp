@@ -145,7 +145,7 @@ std::vector<probe> probes(kv::durability space) {
     auto set = set_in(space, "expiry");
     set.expires = std::chrono::milliseconds(expires_ms);
     all.push_back({"set ex " + std::to_string(expires_ms), set, is_good});
-    all.push_back({"extend " + std::to_string(expires_ms), kv::extend_request{"expiry", space, std::chrono::milliseconds(expires_ms)}, is_good});
+    all.push_back({"extend " + std::to_string(expires_ms), kv::extend_request{.key = "expiry", .space = space, .expires = std::chrono::milliseconds(expires_ms)}, is_good});
   }
   for (const auto& [revision, is_good] : std::vector<std::pair<std::int64_t, bool>>{{-1, true}, {0, true}, {number_max, true},
                                                                                     {-2, false}, {number_min, false}}) {

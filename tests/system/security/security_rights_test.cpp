@@ -246,7 +246,7 @@ std::vector<std::pair<std::string, make_operation>> single_operations() {
       {"extend", [](const asking& a) { return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000)}; }},
       {"extend-cmp",
        [](const asking& a) {
-         return kv::extend_request{.key = a.key, .expires = std::chrono::milliseconds(9000), .if_value = "guess"};
+         return kv::extend_request{.key = a.key, .if_value = "guess", .expires = std::chrono::milliseconds(9000)};
        }},
       {"get_by_bucket", [](const asking&) { return kv::get_by_bucket_request{.bucket = "t/b"}; }},
       {"get_by_bucket-above", [](const asking&) { return kv::get_by_bucket_request{.bucket = "u"}; }},

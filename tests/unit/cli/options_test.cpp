@@ -105,7 +105,7 @@ CAF_TEST(one shot operations) {
   check_one_shot({"--delete", "k", "--cmp", "v", "--cmprev", "3"},
                  {"delete", "k", kv::delete_request{.key = "k", .if_value = shared_bytes("v"), .if_revision = 3}});
   check_one_shot({"--extend", "k", "--expires", "5s", "--cmp", "v", "--cmprev", "3"},
-                 {"extend", "k", kv::extend_request{.key = "k", .expires = std::chrono::milliseconds(5000), .if_value = shared_bytes("v"), .if_revision = 3}});
+                 {"extend", "k", kv::extend_request{.key = "k", .if_value = shared_bytes("v"), .if_revision = 3, .expires = std::chrono::milliseconds(5000)}});
   check_one_shot({"--get-by-bucket", "b"}, {"get by bucket", {}, kv::list_command{.prefix_or_bucket = "b"}});
   check_one_shot({"--get-by-prefix", "b"}, {"get by prefix", {}, kv::list_command{.prefix_or_bucket = "b"}});
   check_one_shot({"--scan-by-prefix", "p", "--ephemeral"},

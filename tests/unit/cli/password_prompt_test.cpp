@@ -72,7 +72,7 @@ CAF_TEST(a password file is preferred to both) {
   for (const auto& saved : {"\xff\xfex\0y\0\r\0\n\0"s, "\xfe\xff\0x\0y"s, "x\0y\0"s, "caf\xe9"s}) {
     std::ofstream(name, std::ios::binary) << saved;
     CAF_CHECK_EQUAL(text_of(new_password("ann", from)),
-                    "error: the file of KAHUNA_NEW_PASSWORD_FILE, "s + name + ", is not text in UTF-8; save it as UTF-8");
+                    "error: the file of KAHUNA_NEW_PASSWORD_FILE, "s + name + ", is not UTF-8 text; save it as UTF-8");
   }
   std::ofstream(name) << "correct horse\rmore\r";
   CAF_CHECK(text_of(new_password("ann", from)).contains("has a carriage return (CR) as a line end"));

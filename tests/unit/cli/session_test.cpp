@@ -447,7 +447,7 @@ CAF_TEST(files are read as people save them) {
   std::istringstream unmarked("g\0e\0t\0 \0a\0\n\0g\0"s);
   s.run_lines(unmarked);
   CAF_CHECK_EQUAL(error_output.str(),
-                  "error: invalid_argument: nothing was run from line 1 on: the input has NUL bytes, so it is not text in UTF-8; "
+                  "error: invalid_argument: nothing was run from line 1 on: the input has NUL bytes, so it is not UTF-8 text; "
                   "save it as UTF-8, or as UTF-16 with a byte-order mark\n");
   CAF_CHECK(s.has_failed());
 }
@@ -484,7 +484,7 @@ CAF_TEST(the file of a script must be text with line feeds) {
   CAF_CHECK(read("SET a 1 # one\rSET b 2\r").starts_with("standard input has a carriage return (CR) as a line end"));
   CAF_CHECK(read("\xff\xfe#\0x"s).starts_with("standard input has half a character of UTF-16"));
   for (const auto& bytes : {"#\0x\0"s, "SET a 'Z\xfcrich'"s})
-    CAF_CHECK_EQUAL(read(bytes), "standard input is not text in UTF-8; save it as UTF-8");
+    CAF_CHECK_EQUAL(read(bytes), "standard input is not UTF-8 text; save it as UTF-8");
 }
 
 CAF_TEST(an input without a command is remarked) {

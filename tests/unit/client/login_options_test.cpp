@@ -105,7 +105,7 @@ CAF_TEST(a password comes from a file or from the environment) {
     const auto refused = client::read_password();
     CAF_REQUIRE(!refused);
     CAF_CHECK_EQUAL(refused.error().message,
-                    "KAHUNA_PASSWORD_FILE: " + std::string(path) + " is not text in UTF-8; save it as UTF-8");
+                    "KAHUNA_PASSWORD_FILE: " + std::string(path) + " is not UTF-8 text; save it as UTF-8");
   }
   const auto secret = "kahuna_" + std::string(64, 'a');
   for (const auto& content :

@@ -206,9 +206,9 @@ CAF_TEST(a file is read as people save it) {
   for (const bool is_little : {true, false}) {
     std::string text = is_little ? "\xff\xfe" : "\xfe\xff";
     for (const char c : clean) text += is_little ? std::string{c, '\0'} : std::string{'\0', c};
-    for (const auto& saved : {text, text.substr(2)}) check_refused({"--config", write_file(directory, saved)}, {"is not text in UTF-8; save it as UTF-8"});
+    for (const auto& saved : {text, text.substr(2)}) check_refused({"--config", write_file(directory, saved)}, {"is not UTF-8 text; save it as UTF-8"});
   }
-  check_refused({"--config", write_file(directory, "data-dir = Z\xfcrich\n")}, {"is not text in UTF-8"});
+  check_refused({"--config", write_file(directory, "data-dir = Z\xfcrich\n")}, {"is not UTF-8 text"});
   check_refused({"--config", write_file(directory, "node-id = \"n7\n")}, {"line 1", "no end"});
   check_refused({"--config", write_file(directory, "node-id = \"n7\" n8\n")}, {"line 1", "n8"});
   check_refused({"--config", write_file(directory, "node-id = \xe2\x80\x9cn7\xe2\x80\x9d\n")}, {"line 1", "typographic"});

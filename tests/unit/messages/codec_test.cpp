@@ -373,7 +373,7 @@ CAF_TEST(the bytes of each record are what they were) {
   check_stored(kv::client_window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}, 5}}}, "0007030901010401" "0208" "010a");
   const auto step_of = [](const kv::transaction_step& step) { return hex(encode(step)); };
   CAF_CHECK_EQUAL(step_of(kv::delete_request{.key = "l", .if_revision = 3}), "0301016c00000106");
-  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .expires = std::chrono::milliseconds(300), .if_value = "v"}), "0401016c00d80401017600");
+  CAF_CHECK_EQUAL(step_of(kv::extend_request{.key = "l", .if_value = "v", .expires = std::chrono::milliseconds(300)}), "0401016c00d80401017600");
   CAF_CHECK_EQUAL(step_of(kv::add_request{.key = "l", .amount = -5, .max = 100}), "0b01016c000901c80100");
   CAF_CHECK_EQUAL(step_of(kv::several_step{{kv::get_request{.key = "k"}, kv::wanted_lock{.key = "l"}}}), "0900020100016b000000050000016c02");
   CAF_CHECK_EQUAL(step_of(kv::write_and_commit_step{{kv::set_request{.key = "k", .value = "v"}, kv::delete_request{.key = "l"}}}),

@@ -300,7 +300,7 @@ CAF_TEST(reads deletions and extensions) {
       {"edelete a", on_key("edelete", "a", delete_request{.key = "a", .space = ephemeral})},
       {"delete a cmprev 3 CMP 'old'", on_key("delete", "a", delete_request{.key = "a", .if_value = "old", .if_revision = 3})},
       {"delete cmp", on_key("delete", "cmp", delete_request{.key = "cmp"})},
-      {"eextend a 5s cmp b", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .expires = std::chrono::milliseconds(5000), .if_value = "b"})},
+      {"eextend a 5s cmp b", on_key("eextend", "a", extend_request{.key = "a", .space = ephemeral, .if_value = "b", .expires = std::chrono::milliseconds(5000)})},
       {"add a 1", on_key("add", "a", add_request{.key = "a", .amount = 1})},
       {"eadd a -5 max 9", on_key("eadd", "a", add_request{.key = "a", .space = ephemeral, .amount = -5, .max = 9})},
       {"extend a 0", on_key("extend", "a", extend_request{.key = "a"})},

@@ -206,11 +206,11 @@ CAF_TEST(files are read as editors save them) {
   CAF_CHECK_EQUAL(why_refused(folder), "");
   for (const auto& saved : {in_utf16(own), in_utf16(own).substr(2), own + in_utf16(other)}) {
     save(folder + "/ca.crt", saved);
-    CAF_CHECK(why_refused(folder).contains("ca.crt is not text in UTF-8; save it as UTF-8"));
+    CAF_CHECK(why_refused(folder).contains("ca.crt is not UTF-8 text; save it as UTF-8"));
   }
   save(folder + "/ca.crt", own);
   save(folder + "/tls.key", in_utf16(key));
-  CAF_CHECK(why_refused(folder).ends_with("tls.key is not text in UTF-8; save it as UTF-8, in PEM format"));
+  CAF_CHECK(why_refused(folder).ends_with("tls.key is not UTF-8 text; save it as UTF-8, in PEM format"));
 }
 
 CAF_TEST(client-ca alone signs for users and ca alone for nodes) {

@@ -223,10 +223,10 @@ CAF_TEST(delete and extend are done only where their conditions hold) {
     check(s, delete_request{.if_revision = s.last_revision + 1}, false);
     check(s, delete_request{.if_revision = -1}, false);
     check(s, delete_request{.if_value = "w", .if_revision = s.last_revision}, false);
-    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "v"}, s.is_live);
-    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "w"}, false);
-    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_revision = s.last_revision}, s.is_live);
-    check(s, extend_request{.expires = std::chrono::milliseconds(5), .if_value = "v", .if_revision = s.last_revision + 1}, false);
+    check(s, extend_request{.if_value = "v", .expires = std::chrono::milliseconds(5)}, s.is_live);
+    check(s, extend_request{.if_value = "w", .expires = std::chrono::milliseconds(5)}, false);
+    check(s, extend_request{.if_revision = s.last_revision, .expires = std::chrono::milliseconds(5)}, s.is_live);
+    check(s, extend_request{.if_value = "v", .if_revision = s.last_revision + 1, .expires = std::chrono::milliseconds(5)}, false);
   }
 }
 

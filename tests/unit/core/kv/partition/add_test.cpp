@@ -90,7 +90,7 @@ CAF_TEST(only the current revision of a lock key extends or deletes it) {
       ask(ephemeral(set("lock", "b")));
     }
     const auto renewed =
-        ask(extend_request{.key = "lock", .space = space, .expires = std::chrono::milliseconds(5000), .if_revision = 0});
+        ask(extend_request{.key = "lock", .space = space, .if_revision = 0, .expires = std::chrono::milliseconds(5000)});
     const auto released = ask(delete_request{.key = "lock", .space = space, .if_revision = 0});
     CAF_CHECK_EQUAL(std::get<extend_response>(replies.at(renewed)).status(), "not extended");
     CAF_CHECK_EQUAL(std::get<delete_response>(replies.at(released)).status(), "not deleted");

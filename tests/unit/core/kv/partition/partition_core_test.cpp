@@ -529,7 +529,7 @@ CAF_TEST(a key whose extension is on its way is not told to be absent) {
   ask(expiring("b/l", "v", 100));
   commit();
   wall += 99;
-  const auto extended = ask(extend_request{"b/k", durability::persistent, std::chrono::minutes(1)});  // it is live then
+  const auto extended = ask(extend_request{.key = "b/k", .expires = std::chrono::minutes(1)});  // it is live then
   wall += 1;
   const auto read = ask(get("b/k"));
   const auto exists = ask(exists_request{"b/k", durability::persistent});
