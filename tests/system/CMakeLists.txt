@@ -153,6 +153,8 @@ system_test(bucket 180)
 system_test(expiry 240)
 system_test(history_setting 180)
 system_test(limits 120)
+# Beside other tests, a slow machine can take longer than an election timeout for one of its largest values.
+set_tests_properties(system_limits PROPERTIES RUN_SERIAL ON)
 system_test(startup 120)
 system_test(failover 120)
 system_test(sequence 120)
