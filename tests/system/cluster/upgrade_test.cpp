@@ -341,6 +341,11 @@ void check_upgrade_of_five_nodes(int level) {
   transactions.stop();
   CAF_CHECK_EQUAL(transactions.violation(reader), "");
   CAF_CHECK_EQUAL(registers.end_undisturbed(nodes.endpoints()), "");
+  // A replica that is moving to the added node cannot be compared.
+  CAF_REQUIRE(eventually(milliseconds(120'000), [&] {
+    const auto status = nodes.run_cli(1, {"--format", "json", "status"});
+    return status.status == 0 && !status.output.contains("partitions_to_move");
+  }));
   const auto verified = nodes.run_cli(1, {"--timeout", "20000", "cluster", "verify"});
   if (verified.status != 0) CAF_ERROR(verified.output << verified.error);
 }
