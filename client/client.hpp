@@ -238,8 +238,7 @@ class client {
   void submit_transfer(std::uint32_t partition, std::string to, std::function<void(result<cluster_overview>)> done);
 
   // Has every node that answers merge its files, so that erased data gives its place on the disk back, and waits until all have; that may take
-  // minutes, and goes on whether or not anybody waits. What came back is in the members' `merged`. Errors: unavailable (no node answers, or one
-  // runs a release that can't do this).
+  // minutes, and goes on whether or not anybody waits. What came back is in the members' `merged`. Errors: unavailable (no node answers).
   result<cluster_overview> merge_files();
   void submit_merge(std::function<void(result<cluster_overview>)> done);
 

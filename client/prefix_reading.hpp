@@ -8,8 +8,6 @@
 // read: each partition first answers a read as of the moment, so that it has applied everything earlier; then every page is
 // read as of it.
 //
-// Nodes of the first release do not know empty prefixes, and are asked for keys by first byte.
-//
 // Shared with answers under way. One next() at a time, from any thread.
 #pragma once
 

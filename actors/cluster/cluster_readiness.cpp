@@ -154,7 +154,7 @@ void cluster_readiness::on_unreached(const peer_unreached& news) {
   const bool waits_in_vain =
       is_about_self && state.settings.acquaintances != nullptr && state.settings.acquaintances->on_refused_by(news.peer);
   if (waits_in_vain || routing::is_outvoted(map, state.settings.self, state.peers.refusing(), is_about_self))
-    die(fatal_status::refused, m->name + " says: " + news.reason);
+    die(fatal_status::refused, m->name + " refuses this node: " + news.reason);
   // The members that are connected know this node by its present data directory.
   const bool is_stranger =
       2 * (state.peers.connected().size() + 1) > map.members.size() && news.reason.contains(messages::known_otherwise_words);

@@ -56,7 +56,7 @@ class import_reader {
   explicit import_reader(const std::vector<std::string>& words) : words_(words) {}
 
   std::expected<std::variant<export_command, import_command>, std::string> run() {
-    // Any other word may be a file name, as in older releases.
+    // Any other word may be a file name.
     if (at_ < words_.size() && words_[at_] != "from" && words_[at_] != "nx") order_.path = words_[at_++];
     if (order_.path == "-") order_.path.clear();
     if (order_.path.starts_with("redis://") || order_.path.starts_with("rediss://"))

@@ -79,9 +79,9 @@ bool is_about_the_refused(std::string_view reason) {
 
 bool is_by_outdated_node(const refusal& said) { return said.reason.message.starts_with(no_common_version_words); }
 
-error explained(const refusal& said, const std::string& address) {
+error explained(const refusal& said, const std::string& refuser) {
   if (!is_by_outdated_node(said)) return said.reason;
-  return {said.reason.code, "the node at " + address + " runs a release older than " + std::string(previous_release) +
+  return {said.reason.code, refuser + " runs a release older than " + std::string(previous_release) +
                                 ", to which this program does not speak; stop all such nodes, and upgrade them"};
 }
 

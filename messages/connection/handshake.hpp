@@ -31,8 +31,8 @@ refusal refusal_of_former_cluster(const std::string& about);
 
 // Whether the refusing node is too old for this program.
 bool is_by_outdated_node(const refusal& said);
-// Returns the reason of a refusal by the node at `address`. An outdated node cannot know the remedy, so its reason is replaced.
-error explained(const refusal& said, const std::string& address);
+// Returns the reason of a refusal. An outdated node cannot know the remedy, so its reason is replaced by a sentence about `refuser`.
+error explained(const refusal& said, const std::string& refuser);
 
 // Why a welcome can't be gone on with; nothing where it can: whoever dialed computes with its map, and makes room for each
 // of its partitions.

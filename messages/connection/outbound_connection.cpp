@@ -253,7 +253,7 @@ std::optional<std::string> outbound_connection::take_frame(const frame& received
     if (received.kind == frame_kind::refusal) {
       const auto said = decode<refusal>(received.body);
       if (!said) return said.error().message;
-      lose(explained(*said, address()), said->is_final);
+      lose(explained(*said, "the node at " + address()), said->is_final);
       return std::nullopt;
     }
     if (received.kind == frame_kind::introduction) {

@@ -38,7 +38,7 @@ result<admission> ask(const std::string& address, routing::join_cluster wanted, 
   while (const auto frame = connection.receive()) {
     if (frame->kind == messages::frame_kind::refusal) {
       const auto said = messages::decode<messages::refusal>(frame->body);
-      return said ? error{said->is_final ? errc::permission_denied : errc::unavailable, address + " says: " + messages::explained(*said, address).message} : said.error();
+      return said ? error{said->is_final ? errc::permission_denied : errc::unavailable, address + " refuses this node: " + messages::explained(*said, "it").message} : said.error();
     }
     if (frame->kind == messages::frame_kind::welcome) {
       const auto said = messages::decode<messages::welcome>(frame->body);

@@ -16,8 +16,7 @@ std::optional<std::string> find_final_refusal(const messages::frame& answer) {
   if (answer.kind != messages::frame_kind::refusal) return std::nullopt;
   const auto said = messages::decode<messages::refusal>(answer.body);
   if (!said || !said->is_final) return std::nullopt;
-  if (!messages::is_by_outdated_node(*said)) return "says: " + said->reason.message;
-  return "runs a release older than " + std::string(previous_release) + "; stop all such nodes, and upgrade them";
+  return "refuses this node: " + messages::explained(*said, "it").message;
 }
 
 std::optional<std::string> find_outdated_cluster(const messages::frame& answer) {

@@ -277,7 +277,7 @@ CAF_TEST(a founder without data counts only where no member can know it otherwis
   const auto ended = nodes.wait_for_end(3, milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 2);
-  CAF_CHECK(nodes.log(3).find("n2 says: node n3") != std::string::npos);
+  CAF_CHECK(nodes.log(3).find("n2 refuses this node: node n3") != std::string::npos);
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
   CAF_CHECK(nodes.run_cli(1, patiently, "get key-0\n").output.find("kept") != std::string::npos);
   // Its directory, which it has by now, does not keep it from joining.

@@ -212,7 +212,7 @@ CAF_TEST(the refusal of an older node is given its remedy) {
   const refusal said{{errc::invalid_argument, "no common protocol version: this node speaks 1 to 8, the other side 9 to 9"},
                      true};
   CAF_CHECK(is_by_outdated_node(said));
-  CAF_CHECK_EQUAL(explained(said, "n2:2070").message,
+  CAF_CHECK_EQUAL(explained(said, "the node at n2:2070").message,
                   "the node at n2:2070 runs a release older than 0.4.0, to which this program does not speak; stop all such "
                   "nodes, and upgrade them");
   const auto other = refusal_of_lost_data("n1");
