@@ -138,6 +138,13 @@ build() {
     cmake --build "$directory" -j "$(nproc)" ${1:+--target "$@"} >&2 || die 1 "the build failed"
 }
 
+# build_tests DIRECTORY NAME…: the target that has the name of a test builds what that test runs.
+build_tests() {
+  local targets
+  mapfile -t targets < <(comm -12 <(printf '%s\n' "${@:2}" | sort) <(ninja -C "$1" -t targets all | sed -n 's/: phony$//p' | sort))
+  ((${#targets[@]} == 0)) || build "$1" "${targets[@]}"
+}
+
 # build_peers DIRECTORY NAME…: builds these programs of tests/measurements/peers.
 build_peers() {
   local tool

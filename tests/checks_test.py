@@ -29,6 +29,13 @@ class Runner(InFolder):
             self.assertEqual((self.folder / "logs/trial/n1.log").exists(), is_kept)
             self.assertEqual("last words" in done.stdout, is_kept)
 
+    def test_an_idle_command_has_the_lowest_priority_in_a_session_of_its_own(self):
+        told = self.call(SOURCE / "scripts/idle", "sh", "-c", "echo $$; cut -d ' ' -f 6,19 /proc/$$/stat; cat /proc/self/autogroup").stdout
+        process, session, niceness = told.split()[:3]
+        self.assertEqual((session, niceness), (process, "19"))
+        if Path("/proc/self/autogroup").exists():
+            self.assertRegex(told, r"autogroup-\d+ nice 19")
+
     def test_no_process_outlives_its_test(self):
         self.assertFalse(Path("/proc", self.run_test("setsid sleep 1000 >/dev/null 2>&1 & echo $!").stdout.strip()).exists())
 

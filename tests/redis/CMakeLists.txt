@@ -27,6 +27,8 @@ redis_test(redis_secret_uses port_test.py SecretUses)
 redis_test(redis_parts parts_test.py Parts Users)
 redis_test(redis_full_disk parts_test.py FullDisk)
 redis_test(redis_small_disks small_disks_test.py)
+# Its rate of writes is fixed, and needs both cores of a slow machine.
+set_tests_properties(redis_small_disks PROPERTIES RUN_SERIAL ON)
 redis_test(redis_balancer libraries_test.py BehindBalancer SecuredBalancer)
 redis_test(redis_balancer_restarts restarts_test.py RollingRestarts)
 redis_test(redis_planned_events restarts_test.py Drain SlowReaders Renewal)
