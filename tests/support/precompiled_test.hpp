@@ -1,4 +1,5 @@
-// CAF's test framework with safer comparisons and cheaper cases, as the last of the precompiled headers of tests (tests/CMakeLists.txt).
+// CAF's test framework with safer comparisons and cheaper cases, as the last of the precompiled headers of tests
+// (tests/CMakeLists.txt).
 #pragma once
 
 #include "caf/test/unit_test.hpp"
@@ -6,7 +7,7 @@
 // Each test file defines its own.
 #undef CAF_SUITE
 
-// CAF's own version instantiates a std::unique_ptr for each case, which takes a sixth of the time to compile a suite.
+// CAF's own version instantiates a std::unique_ptr for each case, which takes a tenth of the time to compile a suite.
 template <class Case>
 struct caf::test::detail::adder<caf::test::test_impl<Case>> {
   adder(const char* suite, const char* name, bool is_disabled) {
