@@ -1,12 +1,15 @@
 #include "ports/api/routes.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "ports/api/services.hpp"
 
 namespace kahuna::ports::api {
 
 namespace {
+
+constexpr std::array<std::string_view, 5> flag_values{"", "true", "1", "false", "0"};
 
 bool takes_rest(std::string_view path) { return path.ends_with('}'); }
 std::string_view fixed_part(std::string_view path) { return path.substr(0, path.find('{')); }
@@ -249,7 +252,10 @@ route_match find_route(std::string_view method, std::string_view path) {
 std::optional<error> check_parameters(const route& to, const target& asked) {
   for (const auto& given : asked.query) {
     const auto is_this = [&](const parameter& one) { return one.name == given.name; };
-    if (is_this(timeout_of_all) || std::any_of(to.parameters.begin(), to.parameters.end(), is_this)) continue;
+    const auto found = std::ranges::find_if(to.parameters, is_this);
+    if (found != to.parameters.end() && found->kind == parameter_kind::flag && !std::ranges::contains(flag_values, given.value))
+      return error{errc::invalid_argument, given.name + ": expected true, false, 1, 0 or no value, found " + given.value};
+    if (is_this(timeout_of_all) || found != to.parameters.end()) continue;
     std::string known;
     for (const auto& one : to.parameters) known += std::string(one.name) + ", ";
     return error{errc::invalid_argument, "there is no parameter " + given.name + " here; it takes " + known + "timeout"};

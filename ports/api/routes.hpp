@@ -47,7 +47,7 @@ struct route_match {
 };
 route_match find_route(std::string_view method, std::string_view path);
 
-// Error: invalid_argument for unknown parameters, since a misspelt condition must not be ignored.
+// Error: invalid_argument for unknown parameters and unknown values of flags, since a misspelt condition must not be ignored.
 std::optional<error> check_parameters(const route& to, const target& asked);
 
 // An example of a route: a command line of curl, and the answer of a new cluster.

@@ -196,6 +196,14 @@ CAF_TEST(conditional requests and header fields work as in HTTP) {
   CAF_CHECK_EQUAL(caller->curl("h/v1/keys/nothing").status, 404);
   CAF_CHECK_EQUAL(caller->curl("-X PUT -d a -H 'If-Match: \"x\"' h/v1/keys/k").status, 400);
   CAF_CHECK_EQUAL(caller->curl("-X PUT -d a h/v1/keys/k?cmpp=b").status, 400);
+  for (const std::string value : {"False", "True", "no", "off", "null"}) {
+    CAF_CHECK_EQUAL(caller->curl("-X PUT -d a h/v1/keys/flagged?ephemeral=" + value).status, 400);
+    CAF_CHECK_EQUAL(caller->curl("-X PUT 'h/v1/locks/flagged?ex=1m&shared=" + value + "'").status, 400);
+  }
+  CAF_CHECK_EQUAL(caller->curl("-X PUT -d a h/v1/keys/flagged?ephemeral=false").status, 200);
+  for (const std::string value : {"", "=", "=true", "=1", "=false", "=0"})
+    CAF_CHECK_EQUAL(caller->curl("h/v1/keys/flagged?ephemeral" + value).status, value == "=false" || value == "=0" ? 200 : 404);
+  CAF_CHECK_EQUAL(caller->curl("-X DELETE h/v1/keys/flagged").status, 200);
   CAF_CHECK_EQUAL(caller->curl("-X PUT -d a h/v1/keys/k?cmp=b").status, 412);
   CAF_CHECK_EQUAL(caller->curl("-X DELETE -H 'If-Match: \"5\"' h/v1/keys/k").status, 412);
   CAF_CHECK_EQUAL(caller->curl("-X DELETE h/v1/keys/k").status, 200);
