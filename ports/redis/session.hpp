@@ -198,7 +198,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void send_part(const command_row& row, std::size_t place, std::size_t keys_max);
   // False: the command has failed, and was answered.
   bool take_part(const kv::redis_response& ran);
-  void end_part(const command_row& row);
+  void end_part();
   bool is_partly_applied() const { return parts_ && parts_->has_written; }
 
   // --- session_login

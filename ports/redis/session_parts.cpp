@@ -1,6 +1,5 @@
-// Libraries send DEL, EXISTS, MGET and MSET with any number of keys. Such a command is served in several steps if it does not
-// fit into one. A very long one is also read in parts (command_reader.hpp), and each of those is served before the next is
-// read.
+// Libraries send DEL, EXISTS and MGET with any number of keys. Such a command is served in several steps if it does not fit
+// into one. A very long one is also read in parts (command_reader.hpp), and each of those is served before the next is read.
 #include <algorithm>
 #include <span>
 
@@ -28,12 +27,14 @@ std::size_t keys_after_reply(std::size_t keys_max, std::size_t keys, std::size_t
 
 void session::serve_in_parts(const command_row& row) {
   if (multi_) return refuse(failure("ERR the command is too large for a transaction; split it, or send it outside MULTI"));
-  // A key or value that is refused after other keys were written could only close the connection.
+  // A key that is refused after other keys were deleted could only close the connection.
   for (std::size_t place = 1; place < words().size(); place += row.words_of_key())
     if (const auto wrong = check_key(command_.database, words()[place].view())) return refuse(*wrong);
   for (std::size_t place = 2; row.layout == key_layout::pairs && place < words().size(); place += 2)
     if (const auto wrong = kv::validate_value(stored_string(words()[place]), "value", bounds())) return fail(*wrong);
-  const auto keys = (words().size() - 1) / row.words_of_key();
+  // Programs rely on the atomicity of MSET.
+  if (row.layout == key_layout::pairs) return refuse(failure("ERR MSET is too large for one transaction; split it"));
+  const auto keys = words().size() - 1;
   // A command that has arrived whole comes here after it was refused as one step.
   const auto keys_max = std::min(part_keys_max, parts_ || is_continued_ ? keys : keys_after_refusal(row, keys));
   if (!parts_) parts_.emplace(memory());
@@ -41,9 +42,9 @@ void session::serve_in_parts(const command_row& row) {
 }
 
 void session::send_part(const command_row& row, std::size_t place, std::size_t keys_max) {
-  if (place == words().size()) return end_part(row);
-  const auto keys = std::min(keys_max, (words().size() - place) / row.words_of_key());
-  const auto taken = std::span(words()).subspan(place, keys * row.words_of_key());
+  if (place == words().size()) return end_part();
+  const auto keys = std::min(keys_max, words().size() - place);
+  const auto taken = std::span(words()).subspan(place, keys);
   kv::redis_command part{command_.database, {words()[0]}};
   part.words.insert(part.words.end(), taken.begin(), taken.end());
   send_step({.commands = {std::move(part)}}, {&row},
@@ -65,7 +66,7 @@ void session::send_part(const command_row& row, std::size_t place, std::size_t k
             });
 }
 
-// The reply of a part is an error, OK, a number, or an array.
+// The reply of a part is an error, a number, or an array.
 bool session::take_part(const kv::redis_response& ran) {
   const auto encoded = ran.replies.at(0).view();
   const auto head = encoded.substr(1, encoded.find('\r') - 1);
@@ -86,14 +87,10 @@ bool session::take_part(const kv::redis_response& ran) {
   return true;
 }
 
-void session::end_part(const command_row& row) {
+void session::end_part() {
   if (is_continued_) return;
-  if (row.layout == key_layout::pairs) {
-    answer(ok());
-  } else {
-    put_head(out_, parts_->mark, parts_->count);
-    put_reply(parts_->items);
-  }
+  put_head(out_, parts_->mark, parts_->count);
+  put_reply(parts_->items);
   parts_.reset();
 }
 

@@ -5,7 +5,7 @@ differences do not show on one connection:
 
 - EVAL makes a script known only to its node, and SCRIPT LOAD to other nodes only in its database (port_test.py).
 - A client that does not read is no longer read from (port_test.py).
-- A bulk command that exceeds a transaction's limits is not atomic (parts_test.py).
+- A bulk command that exceeds a transaction's limits is not atomic, and such an MSET is refused (parts_test.py).
 - The order of pairs and next can change from one call of a script to the next.
 - An unknown outcome closes the connection (faults_test.py).
 - KEYS, DBSIZE and FLUSHDB are not atomic.

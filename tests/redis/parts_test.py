@@ -6,12 +6,13 @@ import itertools
 import os
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
 from servers import end_with_parent, wait_for
 from cluster import free_ports, open_log
-from nodes import KIB, MIB, program, wait_for_program
+from nodes import MIB, program, wait_for_program
 from port_test import WithCluster
 from resp import OK, PONG, Connection, Error
 
@@ -35,9 +36,22 @@ class Parts(WithCluster):
     def test_a_command_may_have_any_number_of_bytes(self) -> None:
         for database in (0, 100):
             values = {f"{self.key}:{number}".ljust(4000, "."): os.urandom(100_000 if number % 20 == 0 else 9) for number in range(600)}
-            self.assertEqual(self.client.ask_all([["SELECT", database], ["PING"], ["MSET", *pairs(values)]]), [OK, PONG, OK])
+            self.assertEqual(self.client.ask_all([["SELECT", database], ["PING"]]), [OK, PONG])
+            self.assertEqual(self.client.ask_all([["SET", *item] for item in values.items()]), [OK] * 600)
             self.assertEqual(self.client.ask("MGET", *values, "absent"), [*values.values(), None])
             self.assertEqual(self.client.ask_all([["UNLINK", *values], ["EXISTS", *values]]), [600, 0])
+
+    def test_an_mset_is_applied_whole_or_refused(self) -> None:
+        def keys(count: int) -> list[str]:
+            return [f"{self.key}:{number}" for number in range(count)]
+
+        for count, value in ((3, bytes(800_000)), (10_001, b"v"), (30_000, b"v")):
+            command = ["MSET", *pairs(dict.fromkeys(keys(count), value))]
+            refusal, present = self.client.ask_all([command, ["EXISTS", *keys(count)[:100]]])
+            self.refused(refusal, "ERR MSET is too large")
+            self.assertEqual(present, 0)
+        self.assertEqual(self.client.ask("MSET", *pairs(dict.fromkeys(keys(10_000), b"v"))), OK)
+        self.assertEqual(self.client.ask("DEL", *keys(10_000)), 10_000)
 
     def test_an_error_means_that_no_part_was_applied(self) -> None:
         keys = [self.key, *range(50_000)]
@@ -89,8 +103,10 @@ class Users(WithCluster):
 
     def test_a_command_in_parts_waits_for_the_rate_limit(self) -> None:
         self.log_in("read, write on prefix redis0:")
-        self.cluster.run("user", "limit", self.key, "300KiB/s")
-        self.assertEqual(self.client.ask("MSET", *pairs({"a": bytes(MIB), "b": bytes(MIB - KIB), "c": bytes(2 * KIB)})), OK)
+        self.cluster.run("user", "limit", self.key, "100KiB/s")
+        began = time.monotonic()
+        self.assertEqual(self.client.ask("DEL", *(f"{number:012}" for number in range(25_000))), 0)
+        self.assertGreater(time.monotonic() - began, 2)
 
 
 class FullDisk(unittest.TestCase):

@@ -64,7 +64,8 @@ class Libraries(unittest.TestCase):
 
     def test_cachelib_clears_a_large_cache(self):
         client = redis.from_url(URL)
-        client.mset({f"large:{number}": 1 for number in range(25_000)})
+        for first in range(0, 25_000, 1000):
+            client.mset({f"large:{number}": 1 for number in range(first, first + 1000)})
         self.assertTrue(cachelib.RedisCache(client, key_prefix="large:").clear())
         self.assertEqual(client.keys("large:*"), [])
 
