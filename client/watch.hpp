@@ -55,7 +55,7 @@ struct watch_query {
   bool with_state = false;                // begins with existing keys, as kv::change_kind::present; not together with `after`
   bool with_previous = false;             // includes the value that each change replaced
   bool latest = false;                    // leaves out overwritten changes
-  watch_order order = watch_order::partition;
+  watch_order order = watch_order::all;
   std::chrono::milliseconds every{
       0};  // the shortest time between an answer and the next request, which then brings more at once
   // The first batch comes as soon as the watch has begun, even without changes: it has the position.

@@ -87,8 +87,7 @@ result<std::vector<kv::key_change>> read_part(client::client& connection, const 
   }
   if (!is_up_to_now) return std::move(changes.all);
   // A watch also waits for what was acknowledged, and is held back by a transaction.
-  auto rest =
-      connection.watch({.key = key, .after = client::watch_position(asked.after), .order = client::watch_order::all}).sync();
+  auto rest = connection.watch({.key = key, .after = client::watch_position(asked.after)}).sync();
   if (!rest) return rest.error();
   if (auto why = changes.add(std::move(rest->changes), {})) return std::move(*why);
   return std::move(changes.all);

@@ -82,7 +82,6 @@ client::watch_query query_of(const kv::watch_command& wanted) {
   query.with_previous = wanted.with_previous;
   query.latest = wanted.latest;
   // With this order, one moment is enough to continue.
-  query.order = client::watch_order::all;
   return query;
 }
 

@@ -393,9 +393,9 @@ CAF_TEST(every change is told once and in order while nodes fail) {
   const auto watch = [&](const std::string& name, watcher_options options) {
     watching.push_back(std::make_unique<watcher>(nodes.endpoints(), name, std::move(options)));
   };
-  const client::watch_query everything{.prefix = "w/"};
-  auto in_order = everything;
-  in_order.order = client::watch_order::all;
+  const client::watch_query everything{.prefix = "w/", .order = client::watch_order::partition};
+  const client::watch_query in_order{.prefix = "w/"};
+  CAF_CHECK(in_order.order == client::watch_order::all);
   watch("in order", {.query = in_order});
   watch("in order, again and again", {.query = in_order, .goes_on_anew = true});
   watch("by partition, again and again", {.query = everything, .goes_on_anew = true});

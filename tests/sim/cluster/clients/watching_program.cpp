@@ -41,7 +41,7 @@ void watching_program::draw_range() {
     default:
       query_.bucket = "e";
   }
-  if (query_.prefix && dice.chance(1, 3)) query_.order = kahuna::client::watch_order::all;
+  if (!query_.prefix || !dice.chance(1, 3)) query_.order = kahuna::client::watch_order::partition;
 }
 
 void watching_program::make_core() {
