@@ -88,13 +88,6 @@ transfer_report export_env(client::client& connection, client::prefix_reading& r
 
 }  // namespace
 
-std::string shell_quoted(const std::string& text) {
-  if (is_bare_word(text)) return text;
-  std::string written = "'";
-  for (const char c : text) written += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return written + "'";
-}
-
 transfer_report export_keys(client::client& connection, const export_command& order) {
   const auto& what = order.what;
   const bool is_now = what.as_of == timestamp{};

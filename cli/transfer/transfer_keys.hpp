@@ -60,7 +60,4 @@ transfer_report import_keys(client::client& connection, const import_command& or
 // Prints the keys that import_keys() would set. It needs no cluster. Requires that the import is not exact.
 transfer_report preview_import(const import_command& order);
 
-// Returns one word for the system's shell.
-std::string shell_quoted(const std::string& text);
-
 }  // namespace kahuna::cli

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <ranges>
 #include <thread>
 #include <type_traits>
 #include <utility>
@@ -113,7 +114,8 @@ change_answer changed(const operator_command& command, const client::cluster_ove
   if (answer.what == change_answer::state::waits_for_node) {
     answer.start_command = start_command(coming, command.address, alive != nullptr ? alive->address : "", certs, zone);
     if (alive != nullptr && alive->common_options)
-      for (const auto& option : *alive->common_options) answer.start_command += ' ' + escape_text(option);
+      for (const auto& option : *alive->common_options)
+        for (const auto word : std::views::split(option, ' ')) answer.start_command += ' ' + shell_quoted(escape_text(std::string_view(word)));
   }
   if (command.what == inspection::add) answer.note = note_on_addition(overview);
   if (command.what == inspection::remove) answer.note = note_on_few_replicas(overview);

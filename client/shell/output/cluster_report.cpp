@@ -557,12 +557,16 @@ std::string note_on_few_replicas(const client::cluster_overview& overview) {
 std::string start_command(const std::string& name, const std::string& address, const std::string& member,
                           const std::string& certs, const std::string& zone) {
   const bool is_here = address.starts_with("127.") || address.starts_with("localhost:") || address.starts_with("[::1]");
-  auto command = "kahuna-node --node-id " + name + " --listen " + address + " --join " + member;
-  command += is_here ? " --data-dir kahuna-data-" + name : " --data-dir /var/lib/kahuna";
-  if (!zone.empty()) command += " --zone " + escape_text(zone);
-  if (certs.empty()) return command;
-  return command + " --certs " +
-         (is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");
+  std::string command = "kahuna-node";
+  const auto add = [&](const char* option, const std::string& value) { command += option + shell_quoted(escape_text(value, backslash::kept)); };
+  add(" --node-id ", name);
+  add(" --listen ", address);
+  add(" --join ", member);
+  add(" --data-dir ", is_here ? "kahuna-data-" + name : "/var/lib/kahuna");
+  if (!zone.empty()) add(" --zone ", zone);
+  if (!certs.empty())
+    add(" --certs ", is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");
+  return command;
 }
 
 }  // namespace kahuna::shell

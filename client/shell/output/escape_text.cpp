@@ -31,4 +31,12 @@ std::string escape_text(std::string_view bytes, backslash treatment) {
   return text;
 }
 
+std::string shell_quoted(const std::string& text) {
+  constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@%+:,./-";
+  if (!text.empty() && text.find_first_not_of(plain) == std::string::npos) return text;
+  std::string written = "'";
+  for (const char c : text) written += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return written + "'";
+}
+
 }  // namespace kahuna::shell

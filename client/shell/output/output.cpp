@@ -175,10 +175,10 @@ struct console_writer {
 
   std::string operator()(const change_answer& c) const {
     if (!c.address.empty()) return c.node + " is at " + c.address + " " + elapsed() + "\n";
-    const auto what = c.what == change_answer::state::waits_for_node
-                          ? (c.by.empty() ? c.node + " added" : c.by + " will replace " + c.node) + "; start it: " + c.start_command
-                      : c.by.empty() ? c.node + (c.is_removal ? " removed" : " added")
-                                     : c.node + " replaced by " + c.by;
+    if (c.what == change_answer::state::waits_for_node)
+      return (c.by.empty() ? c.node + " added " : c.by + " will replace " + c.node + " ") + elapsed() + "\nstart it with this command:\n" +
+             c.start_command + "\n";
+    const auto what = c.by.empty() ? c.node + (c.is_removal ? " removed" : " added") : c.node + " replaced by " + c.by;
     return what + " " + elapsed() + "\n";
   }
 

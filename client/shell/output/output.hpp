@@ -293,4 +293,7 @@ std::string format_duration(std::uint64_t ms);
 enum class backslash : std::uint8_t { doubled, kept };
 std::string escape_text(std::string_view bytes, backslash treatment = backslash::doubled);
 
+// Returns one word for the system's shell.
+std::string shell_quoted(const std::string& text);
+
 }  // namespace kahuna::shell

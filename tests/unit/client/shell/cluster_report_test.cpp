@@ -480,6 +480,11 @@ CAF_TEST(the command that starts a new member is whole) {
     CAF_CHECK_EQUAL(
         start_command("n4", "127.0.0.1:4876", "127.0.0.1:4870", certs),
         "kahuna-node --node-id n4 --listen 127.0.0.1:4876 --join 127.0.0.1:4870 --data-dir kahuna-data-n4 --certs certs/n4");
+  CAF_CHECK_EQUAL(start_command("n4", "[::1]:4876", "[::1]:4870", "ann's $(id)/certs/admin", "a;b"),
+                  "kahuna-node --node-id n4 --listen '[::1]:4876' --join '[::1]:4870' --data-dir kahuna-data-n4 --zone 'a;b' "
+                  "--certs 'ann'\\''s $(id)/certs/n4'");
+  for (const std::string word : {"", "*", "a?", "~", "a|b", "a&", "$a", "`a`", "<a", "#a", "!a", "{a,b}"})
+    CAF_CHECK_EQUAL(shell_quoted(word), "'" + word + "'");
 }
 
 CAF_TEST(what became of a change of members is said) {
@@ -491,8 +496,8 @@ CAF_TEST(what became of a change of members is said) {
   CAF_CHECK_EQUAL(said({state::done, true, "n4", "", ""}), "n4 removed 12ms\n");
   CAF_CHECK_EQUAL(said({state::done, false, "n2", "n4", ""}), "n2 replaced by n4 12ms\n");
   CAF_CHECK_EQUAL(said({state::waits_for_node, false, "n4", "", "kahuna-node --node-id n4"}),
-                  "n4 added; start it: kahuna-node --node-id n4 12ms\n");
-  CAF_CHECK_EQUAL(said({state::waits_for_node, false, "n2", "n4", "x"}), "n4 will replace n2; start it: x 12ms\n");
+                  "n4 added 12ms\nstart it with this command:\nkahuna-node --node-id n4\n");
+  CAF_CHECK_EQUAL(said({state::waits_for_node, false, "n2", "n4", "x"}), "n4 will replace n2 12ms\nstart it with this command:\nx\n");
   CAF_CHECK_EQUAL(said({state::waits_for_node, false, "n4", "", "x"}, output_format::json),
                   R"({"op":"cluster add","status":"waiting","node":"n4","start":"x","elapsed_ms":12.0})"
                   "\n");
