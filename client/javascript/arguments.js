@@ -6,6 +6,8 @@ import { InvalidArgument } from './errors.js';
 /** @typedef {Record<string, Parameter> | [string, Parameter][]} Query Values that are null, undefined or false are left out. */
 
 const timeLeftMax = 1e12;
+// If one of these options lost its value, the call would reach more keys, pass a bound, or keep a key for ever.
+const optionsWithValue = ['prefix', 'bucket', 'contains', 'min', 'max', 'expires', 'session'];
 
 /** @param {unknown} value */
 export const kindOf = value => (value === null ? 'null' : typeof value === 'object' ? value.constructor?.name ?? 'object' : typeof value);
@@ -23,6 +25,10 @@ export function optionsOf(options, surplus = []) {
   if (options === undefined) return /** @type {T} */ ({});
   if (!isPlainObject(options))
     throw new InvalidArgument(`the options are of type ${kindOf(options)}; give an object with named options, as in { name: value }`);
+  for (const name of optionsWithValue) {
+    const value = name in options ? Reflect.get(options, name) : '';
+    if (value === undefined || value === null) throw new InvalidArgument(`${name} is ${value}; give a value, or leave ${name} out`);
+  }
   if ('timeout' in options && options.timeout !== undefined) checkTime('timeout', options.timeout);
   const signal = 'signal' in options ? /** @type {AbortSignal | undefined} */ (options.signal) : undefined;
   if (signal && typeof signal.throwIfAborted !== 'function')

@@ -245,6 +245,7 @@ export class Client {
     if (!isLine && !Array.isArray(command)) throw new InvalidArgument('the command is neither a string nor an array of words');
     if (isLine && password)
       throw new InvalidArgument('a password cannot go with a line; give the command as an array of words');
+    if (password) this.#core.requirePrivacy();
     const headers = isLine ? { 'Content-Type': 'text/plain' } : json;
     const body = isLine ? command : JSON.stringify({ command, password }, (_, word) => (typeof word === 'bigint' ? String(word) : word));
     return this.#core.ask({ method: 'POST', path: '/v1/command', headers, body, timeout, signal, effect: 'once' });

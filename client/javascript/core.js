@@ -97,9 +97,15 @@ export class Core {
     if (user) this.#password = passwordFile ? CredentialFile.ofPassword(passwordFile) : password;
     this.#ca = ca ? CredentialFile.ofAuthority(ca) : undefined;
     if (token) this.#login = { token, at: now() };
+    if (token || this.#password) this.requirePrivacy();
     /** Only users have rate limits. A given `fetch` may present a certificate. */
     this.mayHaveUser = Boolean(user || token || fetch);
     this.timeout = checkTime('timeout', timeout);
+  }
+
+  /** Throws if a password or a token would leave this machine in clear text. */
+  requirePrivacy() {
+    this.#nodes.requirePrivacy();
   }
 
   // --- what the client holds

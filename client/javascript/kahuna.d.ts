@@ -415,7 +415,7 @@ export class Client {
   /** Deletes the keys that begin with `prefix`, some at a time, and returns their number. Keys that are set meanwhile may remain. */
   deleteByPrefix(prefix: string, options?: ManyKeysOptions): Promise<number>;
   /** Yields the keys in the order of their names. It holds only a few at a time in memory. */
-  list(options?: ListOptions): AsyncGenerator<Entry, void>;
+  list(options: ListOptions): AsyncGenerator<Entry, void>;
   /** Yields each change once and without gaps, also if its node fails. */
   watch(options: WatchOptions): Watch<Change>;
   /** Resolves once the copy is loaded. The signal and the timeout apply only until then. */

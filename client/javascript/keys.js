@@ -142,6 +142,8 @@ export async function* listKeys(core, options, surplus, convert, names) {
   const { prefix, bucket, contains, after, before, reverse, limit, asOf, ephemeral, etcd, timeout = core.timeout, signal, ...others } =
     optionsOf(options, surplus);
   refuseUnknown(others);
+  if ((prefix ?? bucket ?? contains) === undefined)
+    throw new InvalidArgument("nothing to list; give prefix or bucket, or prefix: '' for all keys");
   const headers = { Accept: 'application/x-ndjson' };
   const pauses = new Pauses(signal);
   /** @type {Answer | undefined} */

@@ -26,6 +26,9 @@ function urlOf(text) {
   return url.origin + url.pathname.replace(/\/+$/, '');
 }
 
+/** Whether no other machine can read the requests. @param {string} url */
+const isPrivate = url => url.startsWith('https:') || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
+
 /** @template T @param {Iterable<T>} items */
 const shuffled = items => [...items].map(item => ({ item, at: Math.random() })).sort((a, b) => a.at - b.at).map(({ item }) => item);
 
@@ -55,6 +58,7 @@ export class Nodes {
   cluster = null;
   /** @type {Node[]} */
   #all;
+  #needsPrivacy = false;
 
   /** @param {string | Iterable<string>} endpoints */
   constructor(endpoints) {
@@ -62,6 +66,14 @@ export class Nodes {
     if (given.length === 0 || given.some(text => typeof text !== 'string'))
       throw new InvalidArgument('no endpoint; give one as http://HOST:PORT');
     this.#all = shuffled(given).map(text => ({ url: urlOf(text), isLearned: false, addresses: new Addresses() }));
+  }
+
+  /** Must precede the sending of a password or a token. Addresses that could leak it are refused, or no longer learned. */
+  requirePrivacy() {
+    const exposed = this.#all.find(node => !node.isLearned && !isPrivate(node.url));
+    if (exposed) throw new InvalidArgument(`the secret would travel to ${exposed.url} in clear text; write https://, and give ca`);
+    this.#needsPrivacy = true;
+    this.#all = this.#all.filter(node => isPrivate(node.url));
   }
 
   /** The node for the next request. */
@@ -131,7 +143,8 @@ export class Nodes {
   learn(from, items) {
     // Passwords must not be sent without TLS.
     const scheme = `${new URL(from.url).protocol}//`;
-    const found = new Set(items.flatMap(({ url }) => (url?.startsWith(scheme) ? [urlOf(url)] : [])));
+    const isSafe = (/** @type {string} */ url) => !this.#needsPrivacy || isPrivate(url);
+    const found = new Set(items.flatMap(({ url }) => (url?.startsWith(scheme) && isSafe(url) ? [urlOf(url)] : [])));
     this.#all = this.#all.filter(node => found.delete(node.url) || !node.isLearned);
     this.#all.push(...shuffled(found).map(url => ({ url, isLearned: true, addresses: new Addresses() })));
   }

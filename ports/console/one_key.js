@@ -33,9 +33,9 @@ function send({ name, space }, value, before, expires) {
   const [condition, words] = before ? [{ ifRevision: before.revision }, ['cmprev', before.revision]] : [{ ifAbsent: true }, ['nx']];
   const options = { ...condition, ...inSpace(space) };
   if (value === null) return change([commandIn(space, 'delete'), bytesOf(name), ...words], () => db().delete(name, options));
-  const left = expires === null ? undefined : Math.max(1, Math.round(expires - Date.now()));
+  const left = expires === null ? null : Math.max(1, Math.round(expires - Date.now()));
   return change([commandIn(space, 'set'), bytesOf(name), value, ...words, ...(left ? ['ex', `${left}ms`] : [])],
-    () => db().set(name, value, { ...options, expires: left }));
+    () => db().set(name, value, { ...options, ...(left && { expires: left }) }));
 }
 
 /**

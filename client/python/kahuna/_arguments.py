@@ -11,12 +11,13 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from numbers import Real
-from typing import Union
+from typing import TypeVar, Union
 
 from . import errors
 from ._http import encode_text
 from ._requests import Answer, Request
 
+T = TypeVar("T")
 Value = Union[bytes, str]
 Expiry = Union[float, timedelta]
 Moment = Union[str, int, float, datetime]
@@ -124,12 +125,25 @@ def operation(op: str, key: str, ephemeral: bool, fields: Answer | None = None, 
 
 
 class NotGiven(Enum):
-    """The type of a condition that is left out. None is refused: it would overwrite another program's value."""
+    """The type of an argument that is left out. A condition of None would overwrite another program's value, so it is refused."""
 
     NOT_GIVEN = "not given"
 
 
 NOT_GIVEN = NotGiven.NOT_GIVEN
+
+
+def only_given(**arguments: T | NotGiven) -> dict[str, T]:
+    """Returns the selectors or bounds that are given. None is refused: it would select every key, or remove the bound."""
+    for name, value in arguments.items():
+        if value is None:
+            raise ValueError(f"{name} is None; give a value, or leave {name} out")
+    return {name: value for name, value in arguments.items() if not isinstance(value, NotGiven)}
+
+
+def bounds_of(minimum: int | NotGiven, maximum: int | NotGiven) -> dict[str, int]:
+    """Returns them as `min` and `max`."""
+    return {name[:3]: bound for name, bound in only_given(minimum=minimum, maximum=maximum).items()}
 
 
 @dataclass(frozen=True)

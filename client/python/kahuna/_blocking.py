@@ -114,8 +114,8 @@ class Client:
         key: str,
         by: int = 1,
         *,
-        minimum: int | None = None,
-        maximum: int | None = None,
+        minimum: int | NotGiven = NOT_GIVEN,
+        maximum: int | NotGiven = NOT_GIVEN,
         ephemeral: bool = False,
         timeout: float | None = None,
     ) -> int | None:
@@ -135,9 +135,9 @@ class Client:
     def list(
         self,
         *,
-        prefix: str | None = None,
-        bucket: str | None = None,
-        contains: str | None = None,
+        prefix: str | NotGiven = NOT_GIVEN,
+        bucket: str | NotGiven = NOT_GIVEN,
+        contains: str | NotGiven = NOT_GIVEN,
         after: str | None = None,
         before: str | None = None,
         reverse: bool = False,

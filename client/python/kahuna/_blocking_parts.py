@@ -225,7 +225,9 @@ class Transaction:
     ) -> Written:
         return run(self._work.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral))
 
-    def add(self, key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False) -> int:
+    def add(
+        self, key: str, by: int = 1, *, minimum: int | NotGiven = NOT_GIVEN, maximum: int | NotGiven = NOT_GIVEN, ephemeral: bool = False
+    ) -> int:
         return run(self._work.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 
     def list(

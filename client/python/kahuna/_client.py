@@ -13,11 +13,13 @@ from ._arguments import (
     Moment,
     NotGiven,
     Value,
+    bounds_of,
     check_name,
     check_texts,
     flag,
     milliseconds,
     moment,
+    only_given,
     operation,
     time_left,
     time_left_or_never,
@@ -29,7 +31,7 @@ from ._lists import list_keys
 from ._locks import Claimant, Held
 from ._many_keys import MaybeEntries, delete_by_prefix, get_many
 from ._mirror import M, Mirror, OnChange
-from ._nodes import Options
+from ._nodes import Options, refuse_clear_text
 from ._one_request import Operations, Results, ScriptParameters, run_and_commit, run_script, write_in_transaction
 from ._own_session import Kept, OwnSession
 from ._requests import Answer, Effect, Parameters, Request
@@ -171,13 +173,13 @@ class AsyncClient:
         key: str,
         by: int = 1,
         *,
-        minimum: int | None = None,
-        maximum: int | None = None,
+        minimum: int | NotGiven = NOT_GIVEN,
+        maximum: int | NotGiven = NOT_GIVEN,
         ephemeral: bool = False,
         timeout: float | None = None,
     ) -> int | None:
         """The sum, or None if it would be below `minimum` or above `maximum`. An absent key counts as 0."""
-        query: Parameters = {"add": by, "min": minimum, "max": maximum}
+        query: Parameters = {"add": by, **bounds_of(minimum, maximum)}
         request = self._about("PATCH", key, ("added", "not added"), query, ephemeral, False)
         reply = await self._core.write(request, timeout, is_ephemeral=ephemeral)
         return int(reply.answer["value"]) if reply.status == "added" else None
@@ -195,9 +197,9 @@ class AsyncClient:
     def list(
         self,
         *,
-        prefix: str | None = None,
-        bucket: str | None = None,
-        contains: str | None = None,
+        prefix: str | NotGiven = NOT_GIVEN,
+        bucket: str | NotGiven = NOT_GIVEN,
+        contains: str | NotGiven = NOT_GIVEN,
         after: str | None = None,
         before: str | None = None,
         reverse: bool = False,
@@ -208,8 +210,11 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> AsyncIterator[Entry]:
         """Yields the keys between `after` and `before`, by name, with `reverse` the last first. Holds only a few at a time in memory."""
-        check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after, before=before)
-        query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "before": before}
+        selectors = only_given(prefix=prefix, bucket=bucket, contains=contains)
+        check_texts(**selectors, after=after, before=before)
+        if not selectors:
+            raise ValueError('nothing to list; give prefix= or bucket=, or prefix="" for all keys')
+        query: Parameters = {**selectors, "after": after, "before": before}
         query.update(reverse=flag(reverse), limit=limit, as_of=moment(as_of))
         return list_keys(self._core, {**query, **self._common(ephemeral, etcd)}, self._core.seconds(timeout))
 
@@ -304,13 +309,13 @@ class AsyncClient:
 
     async def locks(self, prefix: str = "", *, after: str | None = None, limit: int | None = None) -> Locks:
         """The locks that are held or claimed, in the order of their names."""
-        check_texts(prefix=prefix, after=after)
+        check_texts(**only_given(prefix=prefix), after=after)
         reply = await self._core.ask(Request("GET", "/v1/locks", FOUND, {"prefix": prefix, "after": after, "limit": limit}))
         return [LockState.of(item) for item in reply.answer["items"]]
 
     async def sessions(self, prefix: str = "") -> Sessions:
         """The open sessions of all clients, oldest first. With `prefix`, only those with keys or locks under it."""
-        check_texts(prefix=prefix)
+        check_texts(**only_given(prefix=prefix))
         reply = await self._core.ask(Request("GET", "/v1/sessions", FOUND, {"prefix": prefix}))
         return [SessionState.of(item) for item in reply.answer["items"]]
 
@@ -347,6 +352,8 @@ class AsyncClient:
     async def command(self, command: str | Words, *, password: str | None = None, timeout: float | None = None) -> Answer:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""
         request = Request("POST", "/v1/command", (), effect=Effect.ONCE)
+        if password:
+            refuse_clear_text(self._core.options.endpoints)
         if not isinstance(command, str):
             request.with_json({"command": command, **({"password": password} if password else {})})
         elif password:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from ipaddress import ip_address
 from typing import Mapping
 from urllib.parse import quote, urlsplit
 
@@ -26,6 +27,14 @@ class Endpoint:
             raise ValueError(f"{text!r} is not the address of a node; expected http://HOST:PORT or https://HOST:PORT")
         path = quote(parts.path.rstrip("/"), safe="/%:@!$&'()*+,;=")
         return Endpoint(parts.hostname, parts.port or 4871, parts.scheme == "https", path)
+
+    @property
+    def is_private(self) -> bool:
+        """Whether no other machine can read the requests."""
+        try:
+            return self.is_tls or self.host == "localhost" or ip_address(self.host).is_loopback
+        except ValueError:
+            return False
 
     @property
     def authority(self) -> str:

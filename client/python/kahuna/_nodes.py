@@ -33,6 +33,12 @@ class Options:
         return version_of(path for part in (self.password, self.certificates) if part for path in part.paths)
 
 
+def refuse_clear_text(endpoints: Iterable[Endpoint]) -> None:
+    for node in endpoints:
+        if not node.is_private:
+            raise ValueError(f"the password would travel to {node.authority} in clear text; write https://, and give the cluster's ca")
+
+
 def make_options(
     endpoints: str | Iterable[str],
     user: str | None,
@@ -57,6 +63,8 @@ def make_options(
     certificates = Certificates(ca, cert) if any(node.is_tls for node in nodes) else None
     if not certificates and (ca or cert):
         raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
+    if user and (password is not None or password_file is not None):
+        refuse_clear_text(nodes)
     secret = None if password is None and password_file is None else Password(password, password_file)
     return Options(nodes, timeout, user, secret, certificates, discover, bool(user or cert))
 
@@ -72,6 +80,7 @@ class Nodes:
     def __init__(self, options: Options) -> None:
         self.cluster: str | None = None
         self._given = frozenset(options.endpoints)
+        self._has_password = options.password is not None
         self._order = random.sample(list(self._given), len(self._given))
         self._rests_until: dict[Endpoint, float] = {}
         self._addresses: dict[Endpoint, list[str]] = {}  # the IP addresses, in the order in which they are tried
@@ -152,7 +161,7 @@ class Nodes:
             return
         found = {Endpoint.of(item["url"]) for item in answer.get("items", ()) if item.get("url")}
         # Passwords must not be sent without TLS.
-        found = {node for node in found if node.is_tls == from_node.is_tls}
+        found = {node for node in found if node.is_tls == from_node.is_tls and (node.is_private or not self._has_password)}
         kept = [node for node in self._order if node in found or node in self._given]
         news = list(found.difference(kept))
         random.shuffle(news)

@@ -81,7 +81,7 @@ class AsyncTransaction:
         return self._call(lambda: op.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral))
 
     def add(
-        self, key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False
+        self, key: str, by: int = 1, *, minimum: int | NotGiven = NOT_GIVEN, maximum: int | NotGiven = NOT_GIVEN, ephemeral: bool = False
     ) -> Coroutine[Any, Any, int]:
         return self._call(lambda: op.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Callable, Generic, Protocol, TypeVar, runtime_checkable
 
-from ._arguments import NOT_GIVEN, Condition, Expiry, NotGiven, Value, operation, time_left_or_never
+from ._arguments import NOT_GIVEN, Condition, Expiry, NotGiven, Value, bounds_of, operation, time_left_or_never
 from ._requests import Answer
 from .answers import Entry, Written
 
@@ -72,20 +72,22 @@ def delete(
     return _write(key, operation("delete", key, ephemeral, conditions), "deleted", *(() if conditions else ("not found",)))
 
 
-def add(key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False) -> Operation[int]:
+def add(
+    key: str, by: int = 1, *, minimum: int | NotGiven = NOT_GIVEN, maximum: int | NotGiven = NOT_GIVEN, ephemeral: bool = False
+) -> Operation[int]:
     """The result is the sum. An absent key counts as 0."""
+    bounds = bounds_of(minimum, maximum)
 
     def refusal(answer: Answer) -> str | None:
         if answer["status"] == "added":
             return None
         total = int(answer["value"]) + int(by)
-        if minimum is not None and total < int(minimum):
+        if "min" in bounds and total < int(bounds["min"]):
             passed = f"below {minimum}"
         else:
-            passed = f"above {maximum}" if maximum is not None and total > int(maximum) else "beyond 64 bits"
+            passed = f"above {maximum}" if "max" in bounds and total > int(bounds["max"]) else "beyond 64 bits"
         return f"{key} has {answer['value']}, and {by} more is {passed}"
 
-    bounds = {name: bound for name, bound in (("min", minimum), ("max", maximum)) if bound is not None}
     return Operation(operation("add", key, ephemeral, {"value": str(by), **bounds}), lambda answer: int(answer["value"]), refusal)
 
 

@@ -275,6 +275,24 @@ class Arguments(Case):
         ):
             self.assertRaises((TypeError, kahuna.InvalidArgument), call)
 
+    def test_a_missing_setting_cannot_widen_a_call(self):
+        with kahuna.connect(nodes.addresses) as db:
+            for call, arguments in ((db.list, {"bucket": None}), (db.list, {"prefix": None}), (db.list, {"prefix": "a", "contains": None}),
+                                    (db.add, {"key": "a", "minimum": None}), (kahuna.op.add, {"key": "a", "maximum": None}),
+                                    (db.locks, {"prefix": None}), (db.sessions, {"prefix": None})):
+                with self.subTest(arguments), self.assertRaisesRegex(ValueError, "is None; give a value"):
+                    call(**arguments)
+            with self.assertRaisesRegex(ValueError, "nothing to list"):
+                db.list(limit=5)
+
+    def test_a_password_never_leaves_the_machine_in_clear_text(self):
+        for endpoints in ("node.invalid:4871", "192.0.2.1", "http://127.0.0.1.invalid", "https://node.invalid,http://localhost.invalid"):
+            with self.subTest(endpoints), self.assertRaisesRegex(ValueError, "in clear text; write https"):
+                kahuna.connect(endpoints, user="ann", password="secret")
+        kahuna.connect("https://node.invalid,localhost:1,127.0.0.2:1,[::1]:1", user="ann", password="secret").close()
+        with kahuna.connect("node.invalid") as db, self.assertRaisesRegex(ValueError, "in clear text"):
+            db.command(["user", "password", "ann"], password="secret")
+
     def test_a_kept_key_is_not_ephemeral(self):
         db = self.proxied()
         for ephemeral in True, False:

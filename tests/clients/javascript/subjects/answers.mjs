@@ -130,7 +130,8 @@ export async function callsTakeASignal(f) {
   const options = { signal: stop.signal };
   const calls = [
     db.get('a', options), db.exists('a', options), db.set('a', '1', options), db.extend('a', 1, options), db.delete('a', options),
-    db.add('a', 1, options), db.history('a', options), db.list(options).next(), db.watch({ key: 'a', ...options }).next(),
+    db.add('a', 1, options), db.history('a', options), db.list({ prefix: '', ...options }).next(),
+    db.watch({ key: 'a', ...options }).next(),
     db.mirror('a', options), db.lock('a', options), db.elect('a', '', options), db.election('a').leader(options), db.session(options),
     db.keep('a', '1', options), db.locks(options), db.sessions(options), db.command('status', options), db.status(options),
     db.transaction(t => t.get('a'), options),

@@ -146,13 +146,39 @@ export async function numberThatMayBeRoundedIsRefused(f) {
   const { proxy, db } = await f.proxied();
   const calls = [
     n => db.add('a', n), n => db.add('a', 1, { min: n }), n => kahuna.op.add('a', 1, { max: n }), n => db.set('a', '1', { ifValue: n }),
-    n => db.get('a', { asOf: n }), n => db.list({ asOf: n }).next(), n => db.watch({ key: 'a', since: n }),
+    n => db.get('a', { asOf: n }), n => db.list({ prefix: '', asOf: n }).next(), n => db.watch({ key: 'a', since: n }),
     n => db.script('STRICT RETURN @n', { n }), n => kahuna.op.require({ name: 'a', token: n }),
   ];
   for (const call of calls)
     for (const n of [2 ** 53, -(2 ** 53), 2 ** 63]) await assert.rejects(async () => call(n), /give it as a BigInt/, `${call}`);
   assert.deepEqual(proxy.calls, []);
   assert.doesNotThrow(() => kahuna.op.add('a', 1, { max: 1e18 }));
+}
+
+export async function missingSettingCannotWidenACall(f) {
+  const { proxy, db } = await f.proxied();
+  const calls = [
+    bucket => db.list({ bucket }).next(), prefix => db.list({ prefix }).next(), contains => db.list({ prefix: 'a', contains }).next(),
+    min => db.add('a', -1, { min }), max => kahuna.op.add('a', 1, { max }), expires => db.set('a', '1', { expires }),
+    expires => kahuna.op.set('a', '1', { expires }), session => db.set('a', '1', { session }), prefix => db.locks({ prefix }),
+    prefix => db.watch({ key: 'a', prefix }), min => db.transaction(t => t.add('a', -1, { min })),
+  ];
+  for (const call of calls)
+    for (const missing of [undefined, null]) await assert.rejects(async () => call(missing), /; give a value, or leave \w+ out/, `${call}`);
+  for (const options of [undefined, { limit: 5 }]) await assert.rejects(db.list(options).next(), /nothing to list/);
+  assert.deepEqual(proxy.calls, []);
+}
+
+export async function secretNeverLeavesTheMachineInClearText() {
+  const fetch = () => assert.fail('a request was sent');
+  for (const login of [{ user: 'ann', password: 'secret', fetch }, { token: 'token', fetch }]) {
+    for (const endpoints of ['node.invalid:4871', 'http://127.0.0.1.invalid', 'https://node.invalid,http://localhost.invalid'])
+      assert.throws(() => kahuna.connect(endpoints, login), /in clear text; write https/);
+    await kahuna.connect('https://node.invalid,localhost:1,127.0.0.2:1,[::1]:1', login).close();
+  }
+  const db = kahuna.connect('node.invalid', { fetch });
+  await assert.rejects(db.command(['user', 'password', 'ann'], { password: 'secret' }), /in clear text/);
+  await db.close();
 }
 
 export async function slowListOutlastsItsTimeout(f) {
