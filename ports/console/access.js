@@ -13,7 +13,10 @@ const takesPassword = /^user\s+(add\s+\S+\s+with\s+password|password\s+\S+)$/i;
 
 export const Access = {
   oninit({ state: own }) {
-    Object.assign(own, { question: new Question(() => own.lists.run()), line: '', password: '', secret: '', error: '', isRunning: false });
+    Object.assign(own, {
+      question: new Question(() => own.lists.run()), line: '', password: '',
+      secrets: [], errors: [], unanswered: 0, last: Promise.resolve(),
+    });
     tell(['user list']);
     own.lists = load(async () => {
       const [{ users }, { roles }] = await Promise.all([read(['user list']), read(['role list'])]);
@@ -21,19 +24,25 @@ export const Access = {
     });
   },
 
-  /** @param {object} own @returns {Promise<void>} */
-  async enter(own) {
-    const line = own.line.trim();
-    Object.assign(own, { isRunning: true, error: '' });
+  /** Runs the typed command after those that were entered before it. @param {object} own */
+  enter(own) {
+    const [line, password] = [own.line.trim(), own.password];
+    if (own.unanswered++ === 0) own.errors = [];
+    Object.assign(own, { line: '', password: '', last: own.last.then(() => this.send(own, line, password)) });
+  },
+
+  /** @param {object} own @param {string} line @param {string} password @returns {Promise<void>} */
+  async send(own, line, password) {
     try {
       // Only a command that is sent as words can have a password. Names of users contain no blanks.
       const words = () => line.split(/\s+/).map(word => word.replace(/^(["'`])(.*)\1$/, '$2'));
-      const { secret = own.secret } = await (takesPassword.test(line) ? run(words(), { password: own.password }) : run(line));
-      Object.assign(own, { secret, line: '', password: '' });
+      const { secret } = await (takesPassword.test(line) ? run(words(), { password }) : run(line));
+      if (secret) own.secrets.push({ line, secret });
     } catch (error) {
-      own.error = explain(error);
+      own.errors.push({ line, text: explain(error) });
+      if (own.line === '' && own.unanswered === 1) Object.assign(own, { line, password });
     }
-    own.isRunning = false;
+    own.unanswered--;
     own.lists.run();
     m.redraw();
   },
@@ -61,15 +70,17 @@ export const Access = {
       m('.row.between', [m('h1', 'Access'), allowChanges()]),
       openWarning(),
       own.question.view(),
-      own.secret && m('.sheet', ['The secret, which cannot be shown again: ', m('code', own.secret)]),
+      own.secrets.map(({ line, secret }) =>
+        m('.sheet', [m('p.mono.faint', line), 'The secret, which cannot be shown again: ', m('code', secret)])),
       loaded(own.lists, ({ users, roles }) => [
         m('h2', 'Users'),
         m('.sheet', table(['user', 'logs in by', 'roles', 'may', ''], users.map(item => this.userRow(own, item)))),
         m('h2', 'Roles'),
         m('.sheet', table(['role', 'may'], roles.map(roleRow))),
       ]),
-      problem(own.error),
-      state.mayChange && m('form.sheet', submits(() => own.isRunning || this.enter(own)), [
+      own.errors.map(({ line, text }) => problem([m('p.mono', line), text])),
+      own.unanswered > 0 && m('p.faint', own.unanswered === 1 ? 'Running …' : `Running ${own.unanswered} commands in turn …`),
+      state.mayChange && m('form.sheet', submits(() => this.enter(own)), [
         m('p', ['Add and grant with commands of the shell: ', m('code', 'user add ann with password'), ', ', m('code', 'role add web'),
           ', ', m('code', 'grant read, write on prefix services/ to web'), ', ', m('code', 'grant role web to ann')]),
         m('.row', [

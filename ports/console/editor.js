@@ -1,4 +1,4 @@
-// The text area for a value. There is one draft at a time, which survives a new login and is never discarded unasked.
+// The text area for a value. There is one draft at a time, which survives a new login of its user. Nobody else inherits it.
 
 import { bytesOf, readable, textOf } from './bytes.js';
 import { differences } from './differences.js';
@@ -54,4 +54,4 @@ export const editor = {
   },
 };
 
-addEventListener('beforeunload', event => editor.isChanged() && event.preventDefault());
+addEventListener('beforeunload', event => editor.isChanged() && !state.isOfFormerUser && event.preventDefault());

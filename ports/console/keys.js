@@ -54,6 +54,11 @@ export const Keys = {
     m.route.set(addressOf('/keys', { ...attrs, ...change }));
   },
 
+  find(own, attrs) {
+    if (own.contains === (attrs.contains ?? '')) own.refresh();
+    else this.go(attrs, { contains: own.contains });
+  },
+
   async deleteAll(own, { prefix, space }) {
     const { question } = own;
     Object.assign(own, { isCounting: true, error: '' });
@@ -106,7 +111,7 @@ export const Keys = {
         m('h1', [foldersOf(prefix, space), nameOf(partsOf(prefix).at(-1))]),
         m('.row', [choice(space, chosen => this.go(attrs, { space: chosen, prefix: '' })), allowChanges()]),
       ]),
-      m('form.row', submits(() => this.go(attrs, { contains: own.contains })), [
+      m('form.row', submits(() => this.find(own, attrs)), [
         m('input.wide', { type: 'search', placeholder: 'names that contain …', 'aria-label': 'text in names', ...bound(own, 'contains') }),
         m('button', 'Find'),
       ]),
@@ -114,7 +119,8 @@ export const Keys = {
         m('span.mono', nameOf(prefix)),
         m('input.wide', { placeholder: 'a new key', required: true, 'aria-label': 'name of a new key', ...bound(own, 'name') }),
         m('button', 'Create'),
-        prefix && m('button.danger', { type: 'button', onclick: () => own.isCounting || this.deleteAll(own, attrs) },
+        // During a search, the list shows only some of the keys that would be deleted.
+        prefix && !attrs.contains && m('button.danger', { type: 'button', onclick: () => own.isCounting || this.deleteAll(own, attrs) },
           own.isCounting ? 'Counting …' : 'Delete all below …'),
         space !== 'ephemeral' && m('button', { type: 'button', onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …'),
       ]),

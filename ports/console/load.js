@@ -1,13 +1,13 @@
 // Data that a view reads from the cluster, and how it is shown while it is missing or out of date.
 
-import { isPassing } from './client/errors.js';
+import { PermissionDenied, isPassing } from './client/errors.js';
 import { contact } from './contact.js';
 import { moment, problem } from './parts.js';
 import { explain } from './server.js';
 
 const againAfterMs = 2000;
 
-/** A request whose outcome is shown: `data`, or `error` in words. After an error the earlier data stays. */
+/** A request whose outcome is shown: `data`, or `error` in words. After an error other than a denial, the earlier data stays. */
 export class Load {
   data = null;
   readAt = null; // when `data` came
@@ -28,7 +28,9 @@ export class Load {
     const number = ++this.#newest;
     this.isLoading = true;
     const outcome = await work().then(data => ({ data, readAt: new Date(), error: '', isPassing: false }),
-      error => ({ error: explain(error), isPassing: isPassing(error) }));
+      error => ({
+        error: explain(error), isPassing: isPassing(error), ...(error instanceof PermissionDenied && { data: null, readAt: null }),
+      }));
     if (number === this.#newest) Object.assign(this, outcome, { isLoading: false });
     // After the caller has processed the answer.
     setTimeout(m.redraw);

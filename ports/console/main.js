@@ -87,6 +87,12 @@ function parametersOf(given) {
   return Object.fromEntries(names.filter(name => (given[name] ?? '') !== '').map(name => [name, String(given[name])]));
 }
 
+/** @param {Event} event */
+function ignore(event) {
+  event.preventDefault();
+  event.stopPropagation();
+}
+
 // The same view stays while its address changes.
 const inPage = View => ({
   onmatch(_, path) {
@@ -97,6 +103,13 @@ const inPage = View => ({
   },
   render: ({ attrs }) => m(Page, m(View, parametersOf(attrs))),
 });
+
+// A quick action has ended before the second click of a double click, or before a held key repeats, and would run again.
+addEventListener('click', event => event.detail > 1 && event.target.closest('button') && ignore(event), { capture: true });
+addEventListener('keydown', event => {
+  const isLineBreak = event.target instanceof HTMLTextAreaElement && !event.ctrlKey && !event.metaKey;
+  if (event.repeat && event.key === 'Enter' && !isLineBreak) ignore(event);
+}, { capture: true });
 
 m.route.prefix('#');
 m.route(document.body, '/cluster', Object.fromEntries([...views.map(([path, , View]) => [path, inPage(View)]), ['/key', inPage(Key)]]));

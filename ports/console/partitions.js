@@ -28,6 +28,11 @@ function replicaCell(partition, member) {
   return m('.replica', { role: 'cell', class: look, title, 'aria-label': title }, text);
 }
 
+/** @param {object} partition @param {object} member @returns {string} */
+const handOverText = (partition, member) =>
+  `${member.id} will lead partition ${partition.id} and all partitions in the same log. If one node leads all partitions, `
+  + `${member.id} will also take over the others that it holds. Ephemeral keys normally move along, but are lost beyond 4 MiB in a log.`;
+
 /** @param {object} partition @param {object[]} members @param {object} question @returns {object} */
 function partitionView(partition, members, question) {
   const lag = Object.entries(partition.lag).filter(([, entries]) => entries === null || entries > 0);
@@ -40,7 +45,7 @@ function partitionView(partition, members, question) {
       `, led by ${partition.leader ?? 'no node'} in term ${term}, on ${partition.replicas.join(', ')}`]),
     m('p', lag.length === 0 ? 'All replicas are up to date.' : `Behind: ${behind.join(', ')}.`),
     state.mayChange && m('.row', ['Transfer leadership to', candidates.map(member => m('button', {
-      onclick: () => question.ask(`Partition ${partition.id} will lose its ephemeral keys when ${member.id} leads it.`,
+      onclick: () => question.ask(handOverText(partition, member),
         () => run(['cluster transfer-leader', partition.id, member.id], { timeout: 30_000 }), { button: 'Hand over' }),
     }, member.id))]),
   ]);

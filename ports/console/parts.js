@@ -43,7 +43,11 @@ export const moment = date => {
   return m('time', { title: exact, datetime: exact }, isToday ? date.toLocaleTimeString() : date.toLocaleString());
 };
 
-export const timeLeft = expires => (expires ? `in ${span(expires - Date.now())}` : 'never');
+/** @param {number | null} expires Unix time in ms. @returns {string} What follows the word "expires". */
+export function timeLeft(expires) {
+  if (!expires) return 'never';
+  return expires > Date.now() ? `in ${span(expires - Date.now())}` : `${span(Date.now() - expires)} ago`;
+}
 
 const nameMax = 60;
 

@@ -12,6 +12,7 @@ import { argumentsOf, wordsOf } from './command_line.js';
 // A proxy may serve several clusters under different paths, so each path has its own token.
 const home = new URL('.', location.href);
 const tokenName = `kahuna-token:${home.pathname}`;
+const userName = `kahuna-user:${home.pathname}`;
 
 // The node's own timeout of 5 s comes first, because its error says more.
 const timeoutMs = 7000;
@@ -22,14 +23,19 @@ const lineMax = 40_000;
 const key = new URLSearchParams(location.hash.slice(1)).get('key');
 if (key) {
   localStorage.setItem(tokenName, key);
+  localStorage.setItem(userName, `#${key}`);
   history.replaceState(null, '', location.pathname);
 }
+
+// Everything that the page holds was read or typed by this user.
+const pageUser = localStorage.getItem(userName);
 
 export const state = {
   needsLogin: false,
   whyLogin: '',
   line: '', // the arguments of kahuna-cli, quoted for a POSIX shell
   mayChange: false,
+  isOfFormerUser: false, // the page is being loaded again, and nothing may delay that
 };
 
 /** A request got no answer, or one that is not a node's own, such as a proxy's error page. */
@@ -48,15 +54,26 @@ export const isLoggedIn = () => token() !== undefined;
 export async function login(user, password) {
   localStorage.removeItem(tokenName);
   const answer = await ask('v1/login', { type: 'application/json', body: JSON.stringify({ user, password }) });
+  localStorage.setItem(userName, user);
   localStorage.setItem(tokenName, answer.token);
-  state.needsLogin = false;
+  if (user === pageUser) state.needsLogin = false;
+  else forgetUser();
+}
+
+export function logout() {
+  localStorage.removeItem(tokenName);
+  localStorage.setItem(userName, '');
+  forgetUser();
 }
 
 /** Loads the page again, so that the next user sees nothing that this one has read or typed. */
-export function logout() {
-  localStorage.removeItem(tokenName);
+function forgetUser() {
+  state.isOfFormerUser = true;
   location.reload();
 }
+
+// All tabs share the login. A page that the browser brings back from its history has missed their changes.
+for (const event of ['storage', 'pageshow']) addEventListener(event, () => localStorage.getItem(userName) === pageUser || forgetUser());
 
 /** @param {Error} error @returns {string} The error in words. Shows the login form if the error asks for a login. */
 export function explain(error) {

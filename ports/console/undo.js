@@ -24,7 +24,7 @@ const valueView = one => {
 /** `space`: of the keys. `ranges`: {text: [command, name]} to choose from. `settled` is called after keys may have been written. */
 export const Undo = {
   oninit({ state: own, attrs }) {
-    Object.assign(own, { range: Object.keys(attrs.ranges)[0], moment: '10m', plan: null, error: '', isRunning: false });
+    Object.assign(own, { range: Object.keys(attrs.ranges)[0], moment: '10m', plan: null, begun: null, error: '', isRunning: false });
   },
 
   /** Compares the keys with those of a moment. With `shown`, the moment of an earlier comparison, it writes the differences. */
@@ -33,8 +33,14 @@ export const Undo = {
     const command = [commandIn(attrs.space, verb), bytesOf(name), 'as', 'of', moment];
     Object.assign(own, { isRunning: true, error: '' });
     try {
-      if (!shown) tell(command);
+      if (!shown) {
+        tell(command);
+        own.begun = null;
+      }
       own.plan = await (shown ? run([...command, 'shown', shown, 'yes'], { timeout: patience }) : read(command, { timeout: patience }));
+      // The keys that were written before a conflict stopped the rest, and the moment before the first of them.
+      const { written_before: count, written_after: after } = own.plan;
+      if (count) own.begun = { count: count + (own.begun?.count ?? 0), after: own.begun?.after ?? after };
     } catch (error) {
       Object.assign(own, { plan: null, error: explain(error) });
     }
@@ -46,13 +52,16 @@ export const Undo = {
   differences(own, attrs) {
     const { plan } = own;
     const sessions = plan.sessions > 0 && m('p.faint', `${plan.sessions} keys of sessions are not changed.`);
-    if (plan.status === 'equal') return [sessions, m('p', `Nothing ${sessions ? 'else ' : ''}has changed since then.`)];
-    if (plan.status === 'written')
-      return m('.row', [`${plan.count} ${plan.count === 1 ? 'key is' : 'keys are'} as they were then.`,
-        m('button', { type: 'button', disabled: own.isRunning, onclick: () => this.ask(own, attrs, plan.as_of) }, 'Revert this …')]);
+    const count = (own.begun?.count ?? 0) + (plan.status === 'written' ? plan.count : 0);
+    const revert = () => this.ask(own, attrs, own.begun?.after ?? plan.as_of);
+    const written = count > 0 && m('.row', [`${count} ${count === 1 ? 'key is' : 'keys are'} as they were then.`,
+      m('button', { type: 'button', disabled: own.isRunning, onclick: revert }, 'Revert this …')]);
+    if (plan.status === 'written') return written;
+    if (plan.status === 'equal') return [written, sessions, m('p', `There is nothing ${sessions || written ? 'else ' : ''}to bring back.`)];
     return [
-      plan.status === 'changed'
-        && m('p.warn', 'Some keys were changed meanwhile, and nothing was written. These are the differences now:'),
+      written,
+      plan.status === 'changed' && m('p.warn',
+        `Some keys were changed meanwhile, and ${written ? 'the rest was not' : 'nothing was'} written. These are the differences now:`),
       table(['', 'key', 'now', 'then'], plan.items.slice(0, shownMax).map(item => m('tr', { key: item.key ?? item.key_base64 }, [
         m('td.mono', { title: verbs[item.change], class: signs[item.change][1] }, signs[item.change][0]),
         m('td.name', linkToKey(fieldOf(item, 'key'), attrs.space)),

@@ -24,8 +24,9 @@ async function serveSource(context, source) {
   await context.route(url => fileOf(url) !== null, route => route.fulfill({ path: fileOf(new URL(route.request().url())) }));
 }
 
-async function newContext() {
-  const context = await browser.newContext();
+/** The certificates of a test's own nodes are not known to the browser. */
+export async function newContext() {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true });
   context.setDefaultTimeout(Number(process.env.CONSOLE_TIMEOUT_MS ?? 20_000));
   if (process.env.CONSOLE_SOURCE) await serveSource(context, process.env.CONSOLE_SOURCE);
   context.on('weberror', error => scriptErrors.push(error.error().stack));

@@ -7,7 +7,9 @@ import assert from 'node:assert/strict';
 import { browser, closePages, openPages, scriptErrors } from './browser.mjs';
 
 // The last three subjects kill nodes, and the very last replaces one.
-const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'scripts', 'behind_a_proxy', 'lost_node', 'overview', 'charts'];
+const subjects = [
+  'views', 'editing', 'allow_changes', 'shell_lines', 'scripts', 'users', 'behind_a_proxy', 'lost_node', 'overview', 'charts',
+];
 const wanted = new RegExp(process.env.CONSOLE_TESTS ?? '');
 const outcomes = [];
 

@@ -133,7 +133,10 @@ export default {
 
   async 'a draft survives a new login'() {
     await set('proxied/login', 'a');
-    const { proxy, page } = await throughProxy(keyView('proxied/login'), { mayChange: true });
+    const { proxy, page } = await throughProxy(keyView('proxied/login'));
+    await page.evaluate(() => localStorage.setItem(`kahuna-user:${location.pathname}`, 'ann'));
+    await page.reload();
+    await allow(page).check();
     await append(page, 'b');
     const json = (status, object) => ({ status, type: 'application/json', body: JSON.stringify(object) });
     const expired = json(401, { status: 'error', code: 'unauthenticated', applied: 'no', message: 'the token has expired' });

@@ -29,6 +29,26 @@ export default {
     assert.equal(await page.getByLabel('@factor').inputValue(), '3');
   },
 
+  async 'a double click or a held key runs a script once'() {
+    await set('scripts/count', '0');
+    const page = await open('/script', { mayChange: true });
+    await area(page).fill("LET n = GET 'scripts/count'\nSET 'scripts/count' n * 1 + 1\nRETURN n");
+    await button(page, 'Run').hover();
+    for (const clickCount of [1, 2]) {
+      await page.mouse.down({ clickCount });
+      await page.mouse.up({ clickCount });
+      await sees(page, /^committed/);
+    }
+    assert.equal(await get('scripts/count'), '1');
+    await area(page).focus();
+    for (const key of ['Control', 'Enter', 'Enter', 'Enter']) {
+      await page.keyboard.down(key);
+      if (key === 'Enter') await sees(page, /^committed "?[1-9]/);
+    }
+    for (const key of ['Enter', 'Control']) await page.keyboard.up(key);
+    assert.equal(await get('scripts/count'), '2');
+  },
+
   async 'the place of an error is shown and selected'() {
     const page = await open('/script');
     await area(page).fill("LET a = 'é'\nLET b = '€😀' END");

@@ -62,6 +62,41 @@ export default {
     assert.equal((await entry('limits/b')).status, 'not found');
   },
 
+  async '"Bring back" tells and reverts what it has written before a conflict'() {
+    const names = Array.from({ length: 30_000 }, (_, number) => `undone/${String(number).padStart(5, '0')}`);
+    let modified;
+    for (let at = 0; at < names.length; at += 2000) {
+      const operations = names.slice(at, at + 2000).map(key => ({ op: 'set', key, value: 'old' }));
+      ({ modified } = await http('POST', 'transaction', JSON.stringify({ operations, timeout: 60_000 })));
+    }
+    await http('POST', 'command?timeout=60s', JSON.stringify({ command: ['delete by prefix', 'undone/', 'yes'] }));
+    // A tab with its own clock is not used again, so its timeout may differ.
+    const page = await open('/keys?prefix=undone%2F', { mayChange: true, now: Date.now() });
+    page.setDefaultTimeout(70_000);
+    await page.getByRole('button', { name: 'Bring back' }).click();
+    await page.getByLabel('moment').fill(modified);
+    await button(page, 'Show differences').click();
+    await button(page, 'Write these 30000 changes').waitFor();
+    await set(names.at(-1), 'new');
+    await button(page, 'Write these 30000 changes').click();
+    await sees(page, 'and the rest was not written');
+    await sees(page, /^[1-9]\d+ keys are as they were then/);
+    await button(page, /^Write th/).click();
+    await sees(page, '30000 keys are as they were then');
+    await button(page, 'Revert this …').click();
+    await button(page, 'Write these 30000 changes').waitFor();
+    await http('POST', 'command?timeout=60s', JSON.stringify({ command: ['delete by prefix', 'undone/', 'yes'] }));
+  },
+
+  async 'a second Find searches again'() {
+    const page = await open('/keys?prefix=found%2F&contains=late', { mayChange: true });
+    await sees(page, 'No keys here.');
+    assert.equal(await button(page, 'Delete all below …').count(), 0);
+    await set('found/late', '1');
+    await button(page, 'Find').click();
+    await page.getByRole('link', { name: 'late' }).waitFor();
+  },
+
   async "the keys of etcd's clients are shown and edited"() {
     await set('etcd/one', 'before', 'etcd');
     const page = await open('/keys', { mayChange: true });
