@@ -2,7 +2,7 @@
 #
 #   buildah build -t kahuna -f Containerfile build/package
 #
-# docs/operate/installing.md, "Containers", says how to run it. There is no VOLUME: what is not mounted at /var/lib/kahuna goes with the container.
+# docs/operate/installing.md, "Containers", says how to run it.
 ARG BASE=docker.io/library/debian:12-slim
 FROM ${BASE}
 # A number that does not change, for the owner of mounted disks.
@@ -13,5 +13,7 @@ RUN echo 'path-include /usr/share/doc/kahuna/*' >/etc/dpkg/dpkg.cfg.d/kahuna
 RUN apt-get update && apt-get install -y --no-install-recommends /tmp/kahuna-*.deb && rm -rf /tmp/kahuna-*.deb /var/lib/apt/lists/*
 USER 4870:4870
 WORKDIR /var/lib/kahuna
+# The data outlives a container that was started without a mount.
+VOLUME /var/lib/kahuna
 EXPOSE 4870 4871
 ENTRYPOINT ["kahuna-node", "--config", "/etc/kahuna/kahuna-node.conf"]

@@ -33,9 +33,14 @@ spec:
       terminationGracePeriodSeconds: 10
       enableServiceLinks: false     # their variables, such as KAHUNA_REDIS_PORT, would look like options
       securityContext: { runAsUser: 4870, runAsGroup: 4870, fsGroup: 4870 }
+      affinity:                     # two nodes on one machine would fail together, and stop the cluster
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { labelSelector: { matchLabels: { app: kahuna } }, topologyKey: kubernetes.io/hostname }
       containers:
         - name: kahuna
           image: kahuna
+          imagePullPolicy: Never    # a public image of that name is somebody else's; with your registry's, write IfNotPresent
           env:
             - { name: KAHUNA_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: KAHUNA_LISTEN, value: "0.0.0.0:4870" }
