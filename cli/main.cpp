@@ -164,7 +164,7 @@ int run_session(shell::command_runner& runner, cli::session& session, const cli:
   } else {
     session.run_lines(std::cin);
   }
-  session.end();
+  session.end(std::cerr);
   return status_of(session, chosen);
 }
 
@@ -307,7 +307,6 @@ int main(int argc, char** argv) {
     return answered;
   }
   const auto& chosen = std::get<cli::options>(parsed);
-  for (const auto& doubt : chosen.doubtful_variables) cli::say(doubt);
 
   const auto* files = chosen.transfer ? std::get_if<cli::backup_command>(&*chosen.transfer) : nullptr;
   if (files != nullptr && cli::is_offline(*files)) return tell(cli::read_backups(*files));
@@ -389,15 +388,14 @@ int main(int argc, char** argv) {
   // A person may be asked where commands are given by options, too.
   if (is_console && can_ask() && (is_one_shot || !chosen.commands.empty())) session.set_confirmation(ask);
   if (chosen.is_checked) session.set_checked();
-  // What a program reads as JSON it may act on itself, as it always could.
-  session.set_policy(chosen.on_error.value_or(is_console ? cli::error_policy::roll_back : cli::error_policy::go_on));
+  session.set_policy(chosen.on_error.value_or(cli::error_policy::roll_back));
   int status = had_error;
   try {
     status = is_one_shot ? run_one_shot(runner, session, chosen) : run_session(runner, session, chosen);
   } catch (const std::ios_base::failure& failure) {
     // The buffer of std::cin throws if a read fails, as at a terminal that has hung up.
     complain("cannot read standard input: " + failure.code().message() + "; the commands so far have run", had_error);
-    session.end();
+    session.end(std::cerr);
   }
   runner.leave();
   return status;

@@ -52,7 +52,7 @@ po::options_description describe_general() {
   add("check", "exit with status 4 after a negative answer, such as not set, not found, busy or an unhealthy cluster. KAHUNA_CHECK=1 does the same.");
   add("on-error", po::value<std::string>()->value_name("continue|rollback|stop"),
       "choose what follows an error, or a failed condition in a transaction. continue goes on, rollback rolls the open transaction back, "
-      "and stop also skips the remaining commands. The default is continue at a terminal and with --format json, and otherwise rollback.");
+      "and stop also skips the remaining commands. The default is continue at a terminal, and otherwise rollback.");
   add("at-once", po::value<std::string>()->value_name("N"), "run up to N commands from standard input at the same time (default: 256)");
   add("no-pager", "do not show long answers in a pager (KAHUNA_PAGER, PAGER or less)");
   add("help,h", "print this help");
@@ -253,7 +253,6 @@ class reader {
       const auto last = parse_input(chosen.commands.back());
       if (const auto* asked = std::get_if<request>(&last)) refuse_brief(*asked);
     }
-    chosen.doubtful_variables = find_doubtful_variables();
     chosen.is_raw = has("raw");
     chosen.is_paged = !has("no-pager");
     if (chosen.is_raw && chosen.format == output_format::json) throw usage_failure("--raw cannot be combined with --format json; leave one of them out");
@@ -262,18 +261,16 @@ class reader {
     return chosen;
   }
 
-  std::vector<std::string> find_doubtful_variables() const {
+  void refuse_misspelt_variables() const {
     static const std::vector<std::string_view> settings{"connect", "certs", "user", "check", "password", "password-file", "new-password-file",
                                                         "pager", "history"};
     // Options without a variable.
     static constexpr std::array<std::pair<std::string_view, std::string_view>, 2> options_alone{{{"format", "format"}, {"timeout", "timeout"}}};
-    std::vector<std::string> doubts;
     for (const auto& found : find_misspelt(variables_.all, settings, options_alone)) {
       if (has(found.setting)) continue;  // maybe by this variable
       const bool is_settable = std::find(settings.begin(), settings.end(), found.setting) != settings.end();
-      doubts.push_back(is_settable ? text_of(found) : found.name + " is not a setting; give --" + found.setting);
+      throw usage_failure(is_settable ? text_of(found) : found.name + " is not a setting; give --" + found.setting + ", or unset it");
     }
-    return doubts;
   }
 
  private:
@@ -564,14 +561,8 @@ parsed_options parse_options(const std::vector<std::string>& arguments, const op
       return help_request{std::move(topic)};
     }
     const reader reading(given, variables);
-    try {
-      return reading.read();
-    } catch (const usage_failure& e) {
-      // What is wrong may be that a variable was not taken.
-      std::string message = e.what();
-      for (const auto& doubt : reading.find_doubtful_variables()) message += "; " + doubt;
-      return usage_error{std::move(message)};
-    }
+    reading.refuse_misspelt_variables();
+    return reading.read();
   } catch (const usage_failure& e) {
     return usage_error{e.what()};
   } catch (const po::multiple_occurrences& e) {

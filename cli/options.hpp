@@ -38,7 +38,6 @@ struct options {
   bool is_checked = false;                    // a no has an exit status of its own
   std::optional<error_policy> on_error{};     // what was chosen, if anything was
   std::size_t at_once = command_pipeline::bounds{}.commands_max;  // commands from standard input under way
-  std::vector<std::string> doubtful_variables{};  // a sentence for each that sets nothing, but was probably meant to
 };
 
 struct help_request {

@@ -277,13 +277,12 @@ void session::remark_emptiness() {
   if (asides_ != nullptr && !has_command_ && !has_failed_) *asides_ << "-- the input has no command; nothing was done" << std::endl;
 }
 
-void session::end() {
+void session::end(std::ostream& report) {
   const auto line = transaction_.open_since();
-  if (policy_ == error_policy::go_on || line == 0) return;
+  if (line == 0) return;
   run_(rollback);
   has_failed_ = true;
-  if (asides_ != nullptr)
-    *asides_ << "-- the transaction begun in line " << line << " has no commit: it was rolled back, and nothing of it is stored\n" << std::flush;
+  report << "-- the transaction begun in line " << line << " has no commit: it was rolled back, and nothing of it is stored\n" << std::flush;
 }
 
 void session::print(const answer& a) {

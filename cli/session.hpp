@@ -81,8 +81,8 @@ class session {
   // Likewise, with many commands under way at once where that changes no answer.
   void run_lines_at_once(std::istream& input, const command_pipeline::starter& start, command_pipeline::bounds limits);
 
-  // After the last command: a transaction that is still open is rolled back, which is a failure.
-  void end();
+  // After the last command: a transaction that is still open is rolled back, which is a failure. `report` is told of it.
+  void end(std::ostream& report);
 
   // Prints and flushes, so that a program at the other end of a pipe sees each answer at once.
   void print(const answer& a);

@@ -73,7 +73,7 @@ po::options_description describe_options() {
       ("certs", text(), "folder with ca.crt, tls.crt and tls.key from kahuna-cli certs. It turns on TLS, users and rights")
       ("also-plain", "with --certs, also accept connections without TLS while you secure a running cluster")
       ("anonymous-user", text(), "with --certs, the user whose rights etcd's clients have without a login (default: they are refused)")
-      ("insecure", "without --certs, do not warn that every client has all rights")
+      ("insecure", "confirms that every client is to have all rights, without --certs. Data that was secured needs this to be served openly.")
       ("audit-log", text(), "file for the audit log, in JSON lines (default: the ordinary log with --certs, otherwise none)")
       ("audit-writes", "also record in the audit log who wrote which key")
       ("log-level", text(), "trace, debug, info, warn, error or off (default: info)")
@@ -190,15 +190,14 @@ settings read_environment(const char* const* environment) {
   return given;
 }
 
-// A sentence for each variable that was probably meant as an option. One that is given may have its value from such a variable.
-std::vector<std::string> doubtful_variables(const char* const* environment, const settings& given) {
+// Refuses a variable that was probably meant as an option. An option that is given may have its value from such a variable.
+std::optional<error> refuse_misspelt(const char* const* environment, const settings& given) {
   std::vector<std::string_view> names;
   for (const auto& name : option_names())
     if (!is_for_command_line(name)) names.push_back(name);
-  std::vector<std::string> doubts;
   for (const auto& found : find_misspelt(environment, names, foreign_names))
-    if (!given.contains(found.setting)) doubts.push_back(text_of(found));
-  return doubts;
+    if (!given.contains(found.setting)) return wrong(text_of(found));
+  return std::nullopt;
 }
 
 result<settings> read_file(const std::string& path) {
@@ -616,7 +615,7 @@ result<std::variant<information, node_options>> load_node_options(int argc, cons
   }
   // What is there already wins over what comes later.
   merged->merge(read_environment(environment));
-  auto doubts = doubtful_variables(environment, *merged);
+  if (auto refusal = refuse_misspelt(environment, *merged)) return std::move(*refusal);
   std::string empty_config;
   if (const auto file = merged->find("config"); file != merged->end()) {
     auto from_file = read_file(file->second.value);
@@ -625,14 +624,8 @@ result<std::variant<information, node_options>> load_node_options(int argc, cons
     merged->merge(std::move(*from_file));
   }
   auto options = parse(*merged);
-  if (!options) {
-    // What is wrong may be that the variable was not taken.
-    auto failure = options.error();
-    for (const auto& doubt : doubts) failure.message += "; " + doubt;
-    return failure;
-  }
+  if (!options) return options.error();
   options->empty_config = std::move(empty_config);
-  options->doubtful_variables = std::move(doubts);
   return outcome(std::move(*options));
 }
 

@@ -73,7 +73,6 @@ struct node_options {
   std::string log_level = "info";
   config::log_format log_format = config::log_format::text;
   std::string empty_config;      // the file of --config, where it sets nothing
-  std::vector<std::string> doubtful_variables;  // a sentence for each that is no option, but was probably meant as one
 };
 
 // Returns the options that all nodes should have alike, where they are not the defaults: "--logs own".
@@ -85,7 +84,7 @@ struct information {
 };
 
 // The command line wins, then the environment (`KAHUNA_DATA_DIR=…`), then the file of --config (`data-dir = …`). Variables
-// of the environment that start with KAHUNA_ and name no option are never an error: they may be another program's.
+// of the environment that start with KAHUNA_ and name no option may be another program's, so only near misses are errors.
 // Error: invalid_argument, one line that names what is wrong, where it stands, and what is right.
 result<std::variant<information, node_options>> load_node_options(int argc, const char* const* argv, const char* const* environment);
 

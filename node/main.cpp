@@ -1,6 +1,7 @@
 // kahuna-node: one process of a cluster.
 #include <pthread.h>
 #include <sched.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -230,6 +231,7 @@ void wait_for_end(kahuna::node::running_node& node, kahuna::node::systemd_notify
 int main(int argc, char** argv) {
   kahuna::node::keep_large_blocks_in_huge_pages();
   kahuna::messages::raise_open_files_max();
+  ::umask(S_IRWXG | S_IRWXO);  // The stores and the audit log are for this user alone.
   // Blocked before any thread exists, so that sigwait below is the only place that sees them.
   const auto signals = ending_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);

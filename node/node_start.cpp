@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "actors/post.hpp"
@@ -37,12 +36,15 @@ result<std::unique_ptr<running_node>, start_failure> running_node::start(const c
 }
 
 std::optional<start_failure> running_node::implementation::start() {
-  for (const auto& doubt : options.doubtful_variables) events->write(severity::warn, "unknown setting", {{"reason", doubt}});
   if (auto failure = divide_memory()) return failure;
   if (const auto failure = secured.open()) return start_failure{2, failure->message};
   const auto choice = secured.choice();
   auto inspected = persistence::data_directory::inspect(options.data_dir);
   if (!inspected) return failure_of(inspected.error());
+  if (options.certs.empty() && !options.insecure && persistence::data_directory::was_secured(options.data_dir))
+    return start_failure{2, options.data_dir +
+                                ": holds the data of a secured cluster, but --certs is missing; give --certs, or " +
+                                "give --insecure to let everyone read and change the data"};
   auto& found = inspected.value();
   if (found && found->is_lifted) {
     if (auto refusal = why_not_to_lift(*found, options.election_timeout_ms, choice))
@@ -175,6 +177,8 @@ std::optional<start_failure> running_node::implementation::open_data() {
                                                   {memory.block_cache, memory.memtable});
   if (!opened) return failure_of(opened.error());
   directory = std::move(opened.value());
+  if (!options.certs.empty() && !options.also_plain && !persistence::data_directory::was_secured(options.data_dir))
+    if (const auto wrong = persistence::data_directory::remember_secured(options.data_dir)) return failure_of(*wrong);
   budget = routing::budget_of(disk->look().marks);
   // A memtable that fills up before the flush would be written as a file of its own.
   budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, directory->memtable_bytes() / 4 * 3);
@@ -183,12 +187,12 @@ std::optional<start_failure> running_node::implementation::open_data() {
     events->write(severity::warn, "the configuration file sets nothing", {{"file", options.empty_config}});
   if (!directory->repaired().empty())
     events->write(severity::warn, "data directory repaired", {{"what", directory->repaired()}});
-  // A pod has no other users, and its node cannot change the mode of a volume that belongs to root.
-  const bool is_in_pod = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr;
-  if (directory->is_open_to_others() && !is_in_pod)
+  if (directory->is_open_to_others())
     events->write(severity::warn, "data directory open to others",
                   {{"data_dir", options.data_dir},
-                   {"reason", "other users of this machine can read the data; chmod 700 " + options.data_dir}});
+                   {"reason",
+                    "other users of this machine can read the data, and the node cannot change that; make its user the "
+                    "owner of the directory, on a file system that keeps modes"}});
   const auto met = directory->log()->met_members();
   if (!met) return failure_of(persistence::damage_at(options.data_dir + "/log", met.error()));
   acquaintances->restore(*met);

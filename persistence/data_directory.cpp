@@ -35,6 +35,7 @@ constexpr const char* new_identity_name = "identity.new";
 constexpr const char* newest_map_name = "newest-map";
 constexpr const char* access_name = "access";
 constexpr const char* rejoin_name = "rejoin";
+constexpr const char* secured_name = "secured";
 
 constexpr std::size_t files_deleted_at_once = 100;
 
@@ -134,6 +135,25 @@ std::optional<open_failure> make_directory(const std::string& path) {
   return std::nullopt;
 }
 
+// The directory may belong to another user, as a volume of Kubernetes does, so its entries are closed too.
+void close_to_others(const std::string& path) {
+  std::error_code ignored;
+  const auto close = [&](const fs::path& file) {
+    constexpr auto others = fs::perms::group_all | fs::perms::others_all;
+    if ((fs::status(file, ignored).permissions() & others) != fs::perms::none) fs::permissions(file, others, fs::perm_options::remove, ignored);
+  };
+  close(path);
+  for (const auto& entry : fs::directory_iterator(path, ignored)) close(entry.path());
+}
+
+// Whether users outside the groups of this process may enter the directory.
+bool admits_others(const std::string& path) {
+  struct stat status {};
+  if (::stat(path.c_str(), &status) != 0) return false;
+  const bool is_group_ours = status.st_gid == ::getegid() || ::group_member(status.st_gid) != 0;
+  return (status.st_mode & (S_IXOTH | (is_group_ours ? 0 : S_IXGRP))) != 0;
+}
+
 // Opening the stores writes out what their journals hold, a write buffer each at most. Where the disk is full in
 // the middle of that, RocksDB dies of an assertion, which says nothing of the disk (docs/internals/storage.md).
 result<routing::disk_marks> look_for_room(const std::string& path, std::uint64_t reserve_wanted) {
@@ -182,7 +202,7 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
       const auto name = entry.path().filename().string();
       // The last one is in the root of each ext4 file system, which may be given to a node as a whole.
       if (name == lock_name || name == new_identity_name || name == spare_file::name || name == "lost+found") continue;
-      if (name == damaged_name || name == claimed_name || name.starts_with(rejoin_name)) continue;
+      if (name == damaged_name || name == claimed_name || name.starts_with(rejoin_name) || name.starts_with(secured_name)) continue;
       if (name == "log" || name == "data" || name == "log.synced")
         return damage(file + ": is missing beside the data; restore it from a copy, or replace this node");
       return usage(path + ": holds '" + name + "' and is no data directory of Kahuna; give an empty one");
@@ -227,6 +247,12 @@ std::optional<open_failure> data_directory::remember_claim(const std::string& pa
   return write_record(path, claimed_name, text + '\n');
 }
 
+bool data_directory::was_secured(const std::string& path) { return !read_small_file(path + '/' + secured_name).is_missing(); }
+
+std::optional<open_failure> data_directory::remember_secured(const std::string& path) {
+  return write_record(path, secured_name, "This data needs logins. The node starts only with --certs, or with --insecure.\n");
+}
+
 std::optional<open_failure> data_directory::put_aside(const std::string& path) {
   const auto aside = path + '/' + damaged_name;
   std::error_code failure;
@@ -268,7 +294,7 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   std::error_code failure;
   if (auto wrong = make_directory(path)) return std::move(*wrong);
   const auto lock_path = path + '/' + lock_name;
-  const int lock = ::open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  const int lock = ::open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0) return usage(lock_path + ": " + system_error_text());
   std::unique_ptr<data_directory> opened(new data_directory(lock, path));
   if (::flock(lock, LOCK_EX | LOCK_NB) != 0) return usage(path + ": another node runs on it; stop it, or give another --data-dir");
@@ -283,6 +309,7 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   // Under the lock: nobody changes it between the look and the opening.
   auto inspected = inspect(path);
   if (!inspected) return inspected.error();
+  close_to_others(path);
   const auto& found = inspected.value();
   const bool is_new = !found.has_value();
   auto id = is_new ? expected : *found;
@@ -366,12 +393,7 @@ std::optional<open_failure> data_directory::remember(const access::access_record
 }
 
 bool data_directory::is_open_to_others() const {
-  struct stat status {};
-  if (::stat(path_.c_str(), &status) != 0) return false;
-  // A volume of Kubernetes is open to its pod's group (fsGroup), in which this process is then.
-  const bool is_group_ours = status.st_gid == ::getegid() || ::group_member(status.st_gid) != 0;
-  const mode_t others = S_IROTH | S_IXOTH | (is_group_ours ? 0 : S_IRGRP | S_IXGRP);
-  return (status.st_mode & others) != 0;
+  return admits_others(path_) && (admits_others(path_ + "/log") || admits_others(path_ + "/data"));
 }
 
 data_directory::~data_directory() {

@@ -11,6 +11,7 @@
 //   rescue/     a copy of the others, while `kahuna-node --rescue` reads them (directory_copy.hpp)
 //   rejoin      a rejoin_note: the node has found damage
 //   claimed     a text for the operator: another cluster has claimed this node, which does not start while the file exists
+//   secured     a text for the operator: the node has required logins, and serves the data openly only with --insecure
 //   damaged/    the data that the node has given up because of damage, until it holds everything again: a whole data directory
 //
 // Creating it can be cut off anywhere: the identity says `is_complete` only at the end, and until then the directory
@@ -96,6 +97,10 @@ class data_directory {
   static std::optional<open_failure> remember(const std::string& path, const rejoin_note& note);
   // Writes the file `claimed`; durable when it returns.
   static std::optional<open_failure> remember_claim(const std::string& path, const std::string& text);
+  // Whether the file `secured` is there, or cannot be looked for.
+  static bool was_secured(const std::string& path);
+  // Writes that file; durable when it returns.
+  static std::optional<open_failure> remember_secured(const std::string& path);
   // Moves all data into the folder `damaged`, so that inspect() finds nothing; after a crash in the middle it still finds the
   // identity. Requires that no node runs on the directory.
   static std::optional<open_failure> put_aside(const std::string& path);
@@ -103,6 +108,7 @@ class data_directory {
   static bool delete_damaged(const std::string& path);
 
   // Opens the stores, creating directory and stores where inspect() found nothing. Stores a lifted identity first. Holds the lock.
+  // Takes all rights to the directory and its entries from other users.
   // `reserve_wanted`: of the disk (core/routing/disk_room.hpp). `calls`, which outlives it, is told whenever somebody may wait for the disk.
   // `met`: members that a new directory is to know from the beginning. `damaged`: see damage_handler.
   static open_result<std::unique_ptr<data_directory>> open(const std::string& path, const identity& expected, fatal_handler fatal,
@@ -134,8 +140,7 @@ class data_directory {
   const std::string& repaired() const { return repaired_; }
   // The size of one memtable, which depends on the disk, the memory and the member.
   std::size_t memtable_bytes() const { return memtable_bytes_; }
-  // Other users of this machine may read what is in it, who are in no group of this process. Directories that this makes are
-  // their owner's alone.
+  // Whether other users of this machine may read a store although open() has tried to close it, as on a file system without modes.
   bool is_open_to_others() const;
 
  private:

@@ -72,7 +72,8 @@ class Native(Caller):
     def lines(self, lines: list[str]) -> Answer:
         """Returns the first refusal, or else the last answer. The lines of a batch must fit into the pipes."""
         if self._shell is None:
-            self._shell = subprocess.Popen([*self.cluster.command("kahuna-cli", self.user), "--format", "json", "--timeout", "60s"],
+            options = ["--format", "json", "--timeout", "60s", "--on-error", "continue"]
+            self._shell = subprocess.Popen([*self.cluster.command("kahuna-cli", self.user), *options],
                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=end_with_parent)
             self.ask("whoami")
         self._shell.stdin.write("".join(f"{line}\n" for line in lines).encode())

@@ -56,7 +56,7 @@ std::vector<misspelt_variable> find_misspelt(const char* const* environment, con
 }
 
 std::string text_of(const misspelt_variable& found) {
-  return found.name + " is not a setting; did you mean " + variable_of(found.setting) + "?";
+  return found.name + " is not a setting; rename it to " + variable_of(found.setting) + ", or unset it";
 }
 
 }  // namespace kahuna

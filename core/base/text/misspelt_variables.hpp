@@ -24,7 +24,7 @@ struct misspelt_variable {
 std::vector<misspelt_variable> find_misspelt(const char* const* environment, const std::vector<std::string_view>& settings,
                                              std::span<const std::pair<std::string_view, std::string_view>> foreign = {});
 
-// "KAHUNA_DATADIR is not a setting; did you mean KAHUNA_DATA_DIR?"
+// "KAHUNA_DATADIR is not a setting; rename it to KAHUNA_DATA_DIR, or unset it"
 std::string text_of(const misspelt_variable& found);
 
 }  // namespace kahuna

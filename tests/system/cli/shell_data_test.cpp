@@ -395,8 +395,9 @@ CAF_TEST(probable mistakes in scripts get a warning) {
   CAF_CHECK_EQUAL(held.error,
                   "kahuna-cli: shared is taken for the NAME, not for an option; a variable that may be empty needs quotes\n");
   const auto misspelt = run({"/usr/bin/env", "KAHUNA_CHEK=1", cli_program(), "-c", nodes.endpoint(1), "exists", "nothing"});
-  CAF_CHECK_EQUAL(misspelt.status, 0);
-  CAF_CHECK_EQUAL(misspelt.error, "kahuna-cli: KAHUNA_CHEK is not a setting; did you mean KAHUNA_CHECK?\n");
+  CAF_CHECK_EQUAL(misspelt.status, 2);
+  CAF_CHECK_EQUAL(misspelt.error,
+                  "kahuna-cli: KAHUNA_CHEK is not a setting; rename it to KAHUNA_CHECK, or unset it (--help tells more)\n");
 }
 
 CAF_TEST(an exact import makes the keys those of the export) {

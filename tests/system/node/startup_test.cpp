@@ -114,19 +114,29 @@ CAF_TEST(a node prints one line when it is ready and stops with status 0) {
   CAF_CHECK_EQUAL(interrupt_ended->status, 0);
 }
 
-CAF_TEST(a misspelt variable is noted in the log) {
+CAF_TEST(a misspelt variable is refused before any data is made) {
   const temporary_directory directory;
   auto command = node_command(directory.path());
-  command.insert(command.begin(), {"/usr/bin/env", "KAHUNA_PARTITION=4", "KAHUNA_SERVICE_HOST=10.0.0.1"});
-  process_files files;
-  files.output = directory.path() / "out";
-  files.error = directory.path() / "node.log";
+  command.insert(command.begin(), {"/usr/bin/env", "KAHUNA_SERVICE_HOST=10.0.0.1", "KAHUNA_PARTITION=4"});
+  check_refused(command, 2, "KAHUNA_PARTITION is not a setting; rename it to KAHUNA_PARTITIONS");
+  CAF_CHECK(!fs::exists(directory.path() / "data"));
+}
+
+CAF_TEST(the files of a node are private whatever the umask and the mode of its directory) {
+  const temporary_directory directory;
+  const auto data = directory.path() / "data";
+  fs::create_directory(data);
+  fs::permissions(data, fs::perms::all);
+  auto command = node_command(directory.path());
+  command.insert(command.begin(), {"/bin/sh", "-c", "umask 0; exec \"$@\"", "sh"});
+  const process_files files{{}, directory.path() / "out", directory.path() / "node.log"};
   process node(command, files);
-  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output).find("ready on") != std::string::npos || !node.is_running(); }));
-  CAF_REQUIRE(node.is_running());
-  const auto log = read_file(files.error);
-  CAF_CHECK(log.find("\"KAHUNA_PARTITION is not a setting; did you mean KAHUNA_PARTITIONS?\"") != std::string::npos);
-  CAF_CHECK_EQUAL(log.find("SERVICE"), std::string::npos);
+  CAF_REQUIRE(eventually(start_patience, [&] { return read_file(files.output).contains("ready on"); }));
+  std::vector<fs::path> paths{data};
+  paths.insert(paths.end(), fs::recursive_directory_iterator(data), {});
+  CAF_CHECK_GREATER(paths.size(), 10u);
+  for (const auto& path : paths)
+    if (fs::exists(path) && (fs::status(path).permissions() & ~fs::perms::owner_all) != fs::perms::none) CAF_ERROR(path.string() << " is open to others");
 }
 
 // A client that connects early would know a single node, and ask again after a minute.

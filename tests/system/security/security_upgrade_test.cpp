@@ -117,6 +117,34 @@ void check_secured_mixture(int level) {
 
 CAF_TEST(an open cluster is secured in three steps under load) { secure_in_three_steps(""); }
 
+CAF_TEST(secured data is served openly only with consent) {
+  const certificates ours;
+  cluster nodes;
+  nodes.secure_all(ours);
+  nodes.start_all_and_wait();
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "30s", "set", "salary", "confidential"}).status, 0);
+  CAF_REQUIRE(nodes.stop(1).has_value());
+  nodes.set_arguments(1, {});
+  nodes.start(1);
+  const auto refused = nodes.wait_for_end(1, timeout);
+  CAF_REQUIRE(refused.has_value());
+  CAF_CHECK_EQUAL(refused->status, 2);
+  CAF_CHECK(nodes.log(1).contains("holds the data of a secured cluster, but --certs is missing"));
+
+  nodes.secure(1, ours, {"--also-plain"});
+  nodes.start_all_and_wait();
+  for (const int node : {2, 3}) {
+    nodes.secure(node, ours, {"--also-plain"});
+    restart(nodes, node);
+  }
+  for (const int node : {1, 2, 3}) {
+    nodes.set_arguments(node, {"--insecure"});
+    restart(nodes, node);
+  }
+  CAF_CHECK_EQUAL(run({cli_program(), "-c", nodes.endpoint(1), "--timeout", "30s", "get", "salary", "--raw"}).output,
+                  "confidential");
+}
+
 CAF_TEST(an open cluster of the previous release is secured as it is upgraded) {
   if (const auto released = released_programs(last_released_level()); !released.empty()) secure_in_three_steps(released);
 }

@@ -163,7 +163,7 @@ CAF_TEST(a transaction in json) {
 }
 
 CAF_TEST(mistakes are invalid arguments and end nothing) {
-  piped_shell shell(nodes, "json");
+  piped_shell shell(nodes, "json", "continue");
   const auto mistake = [&](const std::string& line, const std::string& op, std::optional<std::string> key = {}) {
     json expected{{"op", op}, {"status", "error"}, {"code", "invalid_argument"}, {"applied", "no"}};
     if (key) expected["key"] = *key;
@@ -299,6 +299,11 @@ CAF_TEST(commands given as options) {
   const auto forgotten = nodes.run_cli(1, {"-e", "begin", "-e", "set k \"x\""});
   CAF_CHECK_EQUAL(forgotten.status, 1);
   CAF_CHECK_EQUAL(forgotten.error, "-- the transaction begun in line 1 has no commit: it was rolled back, and nothing of it is stored\n");
+  for (const std::string policy : {"rollback", "continue"}) {
+    const auto in_json = nodes.run_cli(1, {"--format", "json", "--on-error", policy}, "begin\nset k x\n");
+    CAF_CHECK_EQUAL(in_json.status, 1);
+    CAF_CHECK_EQUAL(in_json.error, forgotten.error);
+  }
   CAF_CHECK(nodes.run_cli(1, {"--get", "k"}).output.starts_with("r0 v "));
   const auto wrong = nodes.run_cli(1, {"-e", "commit"});
   CAF_CHECK_EQUAL(wrong.status, 1);
@@ -313,8 +318,10 @@ CAF_TEST(a script with an error in its transaction changes nothing) {
                                                     took + "\nr0 set" + took + "\n")));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--get-by-bucket", "half"}).output, "");
   CAF_CHECK(nodes.run_cli(1, {"--exists", "after"}).output.starts_with("r0 exists "));
-  // Where a program reads the answers, or it was chosen so, the rest is committed.
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--format", "json"}, script).status, 1);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--get-by-bucket", "half"}).output, "");
+  // If it was chosen so, the rest is committed.
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--format", "json", "--on-error", "continue"}, script).status, 1);
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--get-by-bucket", "half"}).output, "r0 half/1 1\nr0 half/3 1\n");
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--on-error", "continue"}, script).status, 1);
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--get-by-bucket", "half"}).output, "r1 half/1 1\nr1 half/3 1\n");
@@ -329,6 +336,7 @@ CAF_TEST(a script whose condition does not hold changes nothing) {
   CAF_CHECK_EQUAL(refused.status, 1);
   CAF_CHECK(std::regex_match(refused.output, std::regex("begun" + took + "\nr0 not set" + took + "\n(error: aborted: [^\n]*the condition of line 2[^\n]*\n){2}")));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--check"}, booking).status, 4);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--format", "json"}, booking).status, 1);
   CAF_CHECK(nodes.run_cli(1, {"--exists", "bill/ben"}).output.starts_with("r-1 not found "));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--on-error", "continue"}, booking).status, 0);
   CAF_CHECK(nodes.run_cli(1, {"--exists", "bill/ben"}).output.starts_with("r0 exists "));

@@ -212,21 +212,22 @@ CAF_TEST(the environment names nodes where no option does) {
   CAF_CHECK_EQUAL(std::get<usage_error>(wrong).message, "KAHUNA_CONNECT needs HOST:PORT, or several with commas between them");
 }
 
-CAF_TEST(a variable that is nearly a setting is told of) {
+CAF_TEST(a variable that is nearly a setting is refused) {
   const auto doubts = [](std::vector<const char*> environment, const arguments& given = {"get", "a"}) {
     environment.push_back(nullptr);
-    return joined(std::get<options>(parse_options(given, {.all = environment.data()})).doubtful_variables);
+    const auto parsed = parse_options(given, {.all = environment.data()});
+    return std::holds_alternative<options>(parsed) ? "" : std::get<usage_error>(parsed).message;
   };
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_CONECT=h:1"}), "[KAHUNA_CONECT is not a setting; did you mean KAHUNA_CONNECT?]");
+  CAF_CHECK_EQUAL(doubts({"KAHUNA_CONECT=h:1"}), "KAHUNA_CONECT is not a setting; rename it to KAHUNA_CONNECT, or unset it");
   CAF_CHECK_EQUAL(doubts({"KAHUNA_CONECT=h:1"}, {"-c", "h:1", "get", "a"}), "");
   CAF_CHECK_EQUAL(doubts({"KAHUNA_CONECT=h:1", "KAHUNA_CONNECT=h:1"}), "");
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_PASSWORDFILE=/p"}), "[KAHUNA_PASSWORDFILE is not a setting; did you mean KAHUNA_PASSWORD_FILE?]");
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_TIMEOUT=2s"}), "[KAHUNA_TIMEOUT is not a setting; give --timeout]");
+  CAF_CHECK_EQUAL(doubts({"KAHUNA_PASSWORDFILE=/p"}), "KAHUNA_PASSWORDFILE is not a setting; rename it to KAHUNA_PASSWORD_FILE, or unset it");
+  CAF_CHECK_EQUAL(doubts({"KAHUNA_TIMEOUT=2s"}), "KAHUNA_TIMEOUT is not a setting; give --timeout, or unset it");
   CAF_CHECK_EQUAL(doubts({"KAHUNA_TIMEOUT=2s"}, {"--timeout", "2s", "get", "a"}), "");
   const std::vector<const char*> misspelt{"KAHUNA_CERT=certs", nullptr};
   const auto refused = parse_options({"get", "a"}, {.user = "ann", .all = misspelt.data()});
   CAF_REQUIRE(std::holds_alternative<usage_error>(refused));
-  CAF_CHECK(std::get<usage_error>(refused).message.ends_with("; KAHUNA_CERT is not a setting; did you mean KAHUNA_CERTS?"));
+  CAF_CHECK(std::get<usage_error>(refused).message == "KAHUNA_CERT is not a setting; rename it to KAHUNA_CERTS, or unset it");
   // In the container of a node, and in another one.
   CAF_CHECK_EQUAL(doubts({"KAHUNA_NODE_ID=n1", "KAHUNA_LISTEN=h:1", "KAHUNA_HTTP=h:2", "KAHUNA_INITIAL_CLUSTER=n1=h:1", "KAHUNA_DATA_DIR=/d",
                           "KAHUNA_JOIN=h:1", "KAHUNA_CONFIG=/c", "KAHUNA_LOGS=own", "KAHUNA_PORT=tcp://10.0.0.1:4870",

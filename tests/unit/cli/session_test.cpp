@@ -192,7 +192,7 @@ CAF_TEST(a transaction with an error in it changes nothing) {
   s.set_policy(error_policy::roll_back);
   std::istringstream input("begin\nset a 1\nset late 1\nset b 1\ncommit\nset c 1\nrollback\nset d 1\nbegin\nset e 1\nset\ncommit\nbegin\nset f 1\ncommit\nbegin\nset g 1\n");
   s.run_lines(input);
-  s.end();
+  s.end(error_output);
   const std::vector<std::string> expected{"begin", "set a", "set late", "rollback", "set d",  "begin", "set e",
                                           "rollback", "begin", "set f", "commit", "begin", "set g", "rollback"};
   CAF_CHECK(asked == expected);
@@ -238,7 +238,7 @@ CAF_TEST(a transaction changes nothing where a condition does not hold) {
         if (is_checked) s.set_checked();
         std::istringstream input(row.commands);
         s.run_lines(input);
-        s.end();
+        s.end(error_output);
         const bool is_kept = row.is_committed || policy == error_policy::go_on;
         CAF_CHECK_EQUAL(asked.back(), is_kept ? "commit" : "rollback");
         // With --check it is the condition's exit status that counts.
@@ -359,12 +359,12 @@ CAF_TEST(reads as of a moment need no commit) {
     s.set_policy(error_policy::roll_back);
     std::istringstream input("begin as of " + how + "\nget a\n");
     s.run_lines(input);
-    s.end();
+    s.end(error_output);
     CAF_CHECK(!s.has_failed());
     CAF_CHECK_EQUAL(error_output.str(), "");
     std::istringstream more("begin\nget a\n");
     s.run_lines(more);
-    s.end();
+    s.end(error_output);
     CAF_CHECK(s.has_failed());
     error_output.str("");
   }

@@ -256,22 +256,17 @@ CAF_TEST(a slip is met with a guess) {
   check_refused({"-data-dir", "x"}, {"'-data-dir'", "two dashes"});
 }
 
-CAF_TEST(a variable that is nearly an option is told of) {
-  const auto doubts = [](const arguments& environment, const arguments& command_line = {}) {
-    std::string all;
-    for (const auto& doubt : options_of(command_line, environment).doubtful_variables) all += (all.empty() ? "" : "\n") + doubt;
-    return all;
-  };
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_DATADIR=/d"}), "KAHUNA_DATADIR is not a setting; did you mean KAHUNA_DATA_DIR?");
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_LISTN=h:1", "KAHUNA_NAME=n2"}),
-                  "KAHUNA_LISTN is not a setting; did you mean KAHUNA_LISTEN?\nKAHUNA_NAME is not a setting; did you mean KAHUNA_NODE_ID?");
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_PORT=5000"}), "KAHUNA_PORT is not a setting; did you mean KAHUNA_LISTEN?");
+CAF_TEST(a variable that is nearly an option is refused) {
+  check_refused({}, {"KAHUNA_DATADIR is not a setting; rename it to KAHUNA_DATA_DIR, or unset it"}, {"KAHUNA_DATADIR=/d"});
+  check_refused({}, {"KAHUNA_CERT ", "KAHUNA_CERTS"}, {"KAHUNA_CERT=/c"});
+  check_refused({}, {"KAHUNA_LISTN", "KAHUNA_LISTEN"}, {"KAHUNA_LISTN=h:1", "KAHUNA_NAME=n2"});
+  check_refused({}, {"KAHUNA_NAME", "KAHUNA_NODE_ID"}, {"KAHUNA_NAME=n2"});
+  check_refused({}, {"KAHUNA_PORT", "KAHUNA_LISTEN"}, {"KAHUNA_PORT=5000"});
   // The value may be given on, under the right name.
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_DATADIR=/d"}, {"--data-dir", "/d"}), "");
-  CAF_CHECK_EQUAL(doubts({"KAHUNA_DATADIR=/d", "KAHUNA_DATA_DIR=/d"}), "");
-  // Where it is the cause of an error, the error says so.
-  check_refused({}, {"--initial-cluster", "KAHUNA_NODEID is not a setting; did you mean KAHUNA_NODE_ID?"},
-                {"KAHUNA_INITIAL_CLUSTER=n2=127.0.0.1:4870", "KAHUNA_NODEID=n2"});
+  CAF_CHECK_EQUAL(options_of({"--data-dir", "/d"}, {"KAHUNA_DATADIR=/d"}).data_dir, "/d");
+  CAF_CHECK_EQUAL(options_of({}, {"KAHUNA_DATADIR=/d", "KAHUNA_DATA_DIR=/d"}).data_dir, "/d");
+  // The cause of another error is named first.
+  check_refused({}, {"KAHUNA_NODEID", "KAHUNA_NODE_ID"}, {"KAHUNA_INITIAL_CLUSTER=n2=127.0.0.1:4870", "KAHUNA_NODEID=n2"});
 }
 
 CAF_TEST(variables with another purpose are left alone) {
@@ -291,7 +286,7 @@ CAF_TEST(variables with another purpose are left alone) {
         "TOKEN", "LOCK", "CHANGE", "KEY", "REVISION", "VALUE", "VERSION", "HELP", "FULL", "SEED", "REWRITE", "FAULT_POINT", "PLANTED_BUG",
         "HISTORY_HELD_MS", "TRIAL_GROWTH", "SIM_SEED", "SIM_SEEDS", "OLD_BIN", "OLD_BIN_2", "WATCH_SECONDS", "LOCK_ROUNDS", "HANDSHAKES"})
     environment.push_back("KAHUNA_" + name + "=/tmp/1");
-  for (const auto& doubt : options_of({}, environment).doubtful_variables) CAF_ERROR(doubt);
+  if (const auto loaded = load({}, environment); !loaded) CAF_ERROR(loaded.error().message);
 }
 
 CAF_TEST(help and version are information) {

@@ -156,19 +156,35 @@ CAF_TEST(looking writes nothing) {
   CAF_CHECK(fs::is_empty(path()));
 }
 
-CAF_TEST(it is made for its user alone and one that others can read is reported) {
+CAF_TEST(it is made for its user alone and one that others can read is closed) {
   const auto umask_before = ::umask(0);
   CAF_CHECK(!opened()->is_open_to_others());
   ::umask(umask_before);
   CAF_CHECK(fs::status(path()).permissions() == fs::perms::owner_all);
-  fs::permissions(path(), fs::perms::others_read | fs::perms::others_exec, fs::perm_options::add);
-  CAF_CHECK(opened()->is_open_to_others());
-  // As Kubernetes mounts a volume for a pod's group.
-  fs::permissions(path(), fs::perms::owner_all | fs::perms::group_all | fs::perms::set_gid);
-  CAF_CHECK(!opened()->is_open_to_others());
-  constexpr gid_t strangers = 54'321;
-  if (::chown(path().c_str(), static_cast<uid_t>(-1), strangers) != 0) return;  // only root may give it away
-  CAF_CHECK(opened()->is_open_to_others());
+  const auto open_up = [&] {
+    for (const auto* name : {"", "/log", "/data", "/log.synced"}) fs::permissions(path() + name, fs::perms::all);
+  };
+  open_up();
+  const auto directory = opened();
+  for (const auto* name : {"", "/log", "/data", "/log.synced"})
+    CAF_CHECK(fs::status(path() + name).permissions() == fs::perms::owner_all);
+  CAF_CHECK(!directory->is_open_to_others());
+  // As Kubernetes mounts a volume.
+  fs::permissions(path(), fs::perms::all);
+  CAF_CHECK(!directory->is_open_to_others());
+  // As on a file system that ignores modes.
+  open_up();
+  CAF_CHECK(directory->is_open_to_others());
+}
+
+CAF_TEST(data stays secured while damaged data is replaced) {
+  opened();
+  CAF_CHECK(!data_directory::was_secured(path()));
+  CAF_REQUIRE(!data_directory::remember_secured(path()));
+  CAF_REQUIRE(!data_directory::put_aside(path()));
+  CAF_CHECK_EQUAL(look(), "new");
+  opened();
+  CAF_CHECK(data_directory::was_secured(path()));
 }
 
 CAF_TEST(the newest map is kept beside the one of the start) {
