@@ -128,6 +128,8 @@ void begin_anew(std::string setting) {
   for (auto* const* entry = environ; *entry != nullptr; ++entry) environment.push_back(*entry);
   environment.push_back(nullptr);
   std::fflush(nullptr);
+  // Linux refuses new threads during execve(). A thread that would end the node for that reason waits at its message instead.
+  ::flockfile(stderr);
   ::close_range(STDERR_FILENO + 1, std::numeric_limits<unsigned>::max(), CLOSE_RANGE_CLOEXEC);
   ::execve(program.c_str(), arguments.data(), environment.data());
   actors::die(actors::fatal_status::failed,
