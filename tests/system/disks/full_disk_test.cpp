@@ -98,9 +98,12 @@ CAF_TEST(a snapshot that does not fit leaves a small disk able to start) {
   const auto disk = small_disk::mount(nodes.data_directory(3), 120 << 20);
   if (!disk) return;
   nodes.start_all_and_wait();
-  CAF_REQUIRE(nodes.stop(3).has_value());
+  // A leader that has heard from node 3 may keep its log for 30 s, and would send no snapshot. Any other waits an election
+  // timeout.
+  nodes.kill_all();
+  for (const int node : {1, 2}) nodes.start(node);
   auto user = connect_or_fail({nodes.endpoint(1), nodes.endpoint(2)}, timeout);
-  // A leader keeps more of its log for a follower that has answered within an election timeout, and would send no snapshot.
+  CAF_REQUIRE(takes(user, "first"));
   std::this_thread::sleep_for(milliseconds(3'000));
   prng dice(9);
   for (int i = 0; i < 300; ++i)

@@ -71,7 +71,12 @@ CAF_TEST(the age in the options of a node gives way before a longer rule) {
   for (const auto* key : {"config/routes", "sessions/ann"})
     for (int i = 0; i < 90; ++i) CAF_REQUIRE(user.set(set_of(key, value)).has_value());
   CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
-  disk->fill(195 << 20);
+  // The node may still delete files that the compaction has replaced.
+  const auto becomes_tight = [&] {
+    disk->fill(195 << 20);
+    return nodes.log(1).contains("state=tight");
+  };
+  CAF_REQUIRE(eventually(milliseconds(60'000), becomes_tight, milliseconds(200)));
 
   const auto is_kept = [&](const char* key) { return user.get({.key = key, .at_revision = 0})->is_found; };
   const auto has_lost = [&] { return !is_kept("config/routes") || !is_kept("sessions/ann"); };
