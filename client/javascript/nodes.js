@@ -27,7 +27,7 @@ function urlOf(text) {
 }
 
 /** Whether no other machine can read the requests. @param {string} url */
-const isPrivate = url => url.startsWith('https:') || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
+export const isPrivate = url => url.startsWith('https:') || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
 
 /** @template T @param {Iterable<T>} items */
 const shuffled = items => [...items].map(item => ({ item, at: Math.random() })).sort((a, b) => a.at - b.at).map(({ item }) => item);

@@ -3,6 +3,7 @@
 import { hexOf, isPrintable } from './bytes.js';
 import { errorOf } from './client/errors.js';
 import { PermissionDenied, Unauthenticated, Unavailable, connect } from './client/kahuna.js';
+import { isPrivate } from './client/nodes.js';
 import { argumentsOf, wordsOf } from './command_line.js';
 
 /** @typedef {import('./command_line.js').Command} Command */
@@ -41,7 +42,7 @@ export const state = {
 /** A request got no answer, or one that is not a node's own, such as a proxy's error page. */
 export class NoAnswer extends Unavailable {}
 
-const token = () => localStorage.getItem(tokenName) ?? undefined;
+const token = () => (isPrivate(home.href) && localStorage.getItem(tokenName)) || undefined;
 let opened = null; // {token, client}
 
 export function db() {
@@ -51,7 +52,14 @@ export function db() {
 
 export const isLoggedIn = () => token() !== undefined;
 
+/** Must precede the sending of a password. */
+function requirePrivacy() {
+  if (!isPrivate(home.href))
+    throw new PermissionDenied('The password would travel in clear text. Open this page over https, or run "kahuna-cli console".');
+}
+
 export async function login(user, password) {
+  requirePrivacy();
   localStorage.removeItem(tokenName);
   const answer = await ask('v1/login', { type: 'application/json', body: JSON.stringify({ user, password }) });
   localStorage.setItem(userName, user);
@@ -160,6 +168,7 @@ export async function change(command, send) {
  * @param {{timeout?: number, password?: string}} [options] @returns {Request}
  */
 function requestFor(command, changes, { timeout, password } = {}) {
+  if (password) requirePrivacy();
   const isLine = typeof command === 'string';
   return {
     query: { read_only: !changes, timeout },

@@ -57,6 +57,25 @@ function addUser(admin, user, rights) {
 }
 
 export default {
+  async 'no password or token is sent over http to another machine'() {
+    const page = await (await newContext()).newPage();
+    openPages.push(page);
+    const secrets = [];
+    const refusal = { status: 'error', code: 'unauthenticated', applied: 'no', message: 'log in' };
+    await page.route('http://proxy.invalid/**', async route => {
+      const asked = route.request(), { pathname } = new URL(asked.url());
+      if (pathname === '/v1/login' || asked.headers().authorization) secrets.push(pathname);
+      if (pathname.startsWith('/v1/')) return route.fulfill({ status: 401, json: refusal });
+      return route.fulfill({ response: await route.fetch({ url: address + pathname }) });
+    });
+    await page.goto('http://proxy.invalid/#key=old');
+    await page.getByLabel('User').fill('ann');
+    await page.getByLabel('Password').fill('secret');
+    await button(page, 'Log in').click();
+    await sees(page, 'The password would travel in clear text.');
+    assert.deepEqual(secrets, []);
+  },
+
   'the next user sees nothing of the previous one, in any tab': onSecuredNode(async (admin, open) => {
     const [asAnn, asBen] = [addUser(admin, 'ann', everything), addUser(admin, 'ben', 'read on prefix shop/')];
     admin('set hr/salary confidential');
