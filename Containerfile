@@ -13,7 +13,7 @@ RUN echo 'path-include /usr/share/doc/kahuna/*' >/etc/dpkg/dpkg.cfg.d/kahuna
 RUN apt-get update && apt-get install -y --no-install-recommends /tmp/kahuna-*.deb && rm -rf /tmp/kahuna-*.deb /var/lib/apt/lists/*
 USER 4870:4870
 WORKDIR /var/lib/kahuna
-# The data outlives a container that was started without a mount.
+# Without a mount, the data goes into an anonymous volume, which stays unless it is removed with its container.
 VOLUME /var/lib/kahuna
 EXPOSE 4870 4871
 ENTRYPOINT ["kahuna-node", "--config", "/etc/kahuna/kahuna-node.conf"]

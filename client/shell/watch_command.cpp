@@ -81,7 +81,7 @@ client::watch_query query_of(const kv::watch_command& wanted) {
   query.with_state = wanted.with_state;
   query.with_previous = wanted.with_previous;
   query.latest = wanted.latest;
-  // With this order, one moment is enough to continue.
+  // With the default order, one moment is enough to continue.
   return query;
 }
 
