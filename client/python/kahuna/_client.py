@@ -31,7 +31,7 @@ from ._lists import list_keys
 from ._locks import Claimant, Held
 from ._many_keys import MaybeEntries, delete_by_prefix, get_many
 from ._mirror import M, Mirror, OnChange
-from ._nodes import Options, refuse_clear_text
+from ._nodes import Options
 from ._one_request import Operations, Results, ScriptParameters, run_and_commit, run_script, write_in_transaction
 from ._own_session import Kept, OwnSession
 from ._requests import Answer, Effect, Parameters, Request
@@ -353,7 +353,7 @@ class AsyncClient:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""
         request = Request("POST", "/v1/command", (), effect=Effect.ONCE)
         if password:
-            refuse_clear_text(self._core.options.endpoints)
+            self._core.nodes.require_privacy()
         if not isinstance(command, str):
             request.with_json({"command": command, **({"password": password} if password else {})})
         elif password:

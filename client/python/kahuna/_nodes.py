@@ -33,12 +33,6 @@ class Options:
         return version_of(path for part in (self.password, self.certificates) if part for path in part.paths)
 
 
-def refuse_clear_text(endpoints: Iterable[Endpoint]) -> None:
-    for node in endpoints:
-        if not node.is_private:
-            raise ValueError(f"the password would travel to {node.authority} in clear text; write https://, and give the cluster's ca")
-
-
 def make_options(
     endpoints: str | Iterable[str],
     user: str | None,
@@ -63,8 +57,6 @@ def make_options(
     certificates = Certificates(ca, cert) if any(node.is_tls for node in nodes) else None
     if not certificates and (ca or cert):
         raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
-    if user and (password is not None or password_file is not None):
-        refuse_clear_text(nodes)
     secret = None if password is None and password_file is None else Password(password, password_file)
     return Options(nodes, timeout, user, secret, certificates, discover, bool(user or cert))
 
@@ -80,12 +72,22 @@ class Nodes:
     def __init__(self, options: Options) -> None:
         self.cluster: str | None = None
         self._given = frozenset(options.endpoints)
-        self._has_password = options.password is not None
+        self._needs_privacy = False
         self._order = random.sample(list(self._given), len(self._given))
         self._rests_until: dict[Endpoint, float] = {}
         self._addresses: dict[Endpoint, list[str]] = {}  # the IP addresses, in the order in which they are tried
         self._silences: dict[Endpoint, tuple[float, float]] = {}  # the seconds that were waited in vain, and up to when they are counted
         self._learn_at = 0.0 if options.discover else float("inf")
+        if options.user and options.password:
+            self.require_privacy()
+
+    def require_privacy(self) -> None:
+        """Must precede the sending of a password. Addresses that could leak it are refused, or no longer learned."""
+        for node in self._given:
+            if not node.is_private:
+                raise ValueError(f"the password would travel to {node.authority} in clear text; write https://, and give the cluster's ca")
+        self._needs_privacy = True
+        self._order = [node for node in self._order if node.is_private]
 
     def is_learned(self, node: Endpoint) -> bool:
         return node not in self._given
@@ -161,7 +163,7 @@ class Nodes:
             return
         found = {Endpoint.of(item["url"]) for item in answer.get("items", ()) if item.get("url")}
         # Passwords must not be sent without TLS.
-        found = {node for node in found if node.is_tls == from_node.is_tls and (node.is_private or not self._has_password)}
+        found = {node for node in found if node.is_tls == from_node.is_tls and (node.is_private or not self._needs_privacy)}
         kept = [node for node in self._order if node in found or node in self._given]
         news = list(found.difference(kept))
         random.shuffle(news)

@@ -293,6 +293,18 @@ class Arguments(Case):
         with kahuna.connect("node.invalid") as db, self.assertRaisesRegex(ValueError, "in clear text"):
             db.command(["user", "password", "ann"], password="secret")
 
+    def test_a_new_password_goes_to_no_learned_address_of_another_machine(self):
+        with kahuna.connect(nodes.addresses, discover=False) as db:
+            known = db._work._core.nodes
+            given, answer = known.choose(), {"cluster": "c", "items": [{"url": "http://node.invalid"}]}
+            known.learn(given, answer)
+            self.assertIn("node.invalid", [node.host for node in known._order])
+            with self.assertRaises(kahuna.InvalidArgument):
+                db.command("no words", password="secret")
+            self.assertNotIn("node.invalid", [node.host for node in known._order])
+            known.learn(given, answer)
+            self.assertNotIn("node.invalid", [node.host for node in known._order])
+
     def test_a_kept_key_is_not_ephemeral(self):
         db = self.proxied()
         for ephemeral in True, False:
