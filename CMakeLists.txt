@@ -95,7 +95,7 @@ kahuna_library(ports_etcd DIRECTORY ports/etcd DEPENDS ports_common shell core_e
 kahuna_library(ports_original DIRECTORY ports/original DEPENDS ports_common PRECOMPILE client)
 kahuna_library(ports_redis DIRECTORY ports/redis DEPENDS ports_common core_redis LINK absl::strings OpenSSL::SSL PRECOMPILE client)
 
-kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json ports ports_api ports_etcd ports_original ports_redis
+kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery setup startup DEPENDS actors backup config json ports ports_api ports_etcd ports_original ports_redis
   LINK CAF::io nlohmann_json prometheus spdlog stdc++exp PRECOMPILE client)
 kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats transfer/redis transfer/remote DEPENDS core_etcd shell ports ports_api
   LINK absl::strings Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline PRECOMPILE client)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/shell/language/text_lists.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
@@ -22,7 +23,8 @@ constexpr const char* help =
     "a certificate, run the command again. The first run also creates certs/ca, which\n"
     "signs all other certificates. Keep that folder in a safe place.\n\n"
     "Give a node every address and host name that programs use for it. Those after\n"
-    "the word also are for all the nodes, such as the name of a load balancer.\n\n"
+    "the word also are for all the nodes, such as the name of a load balancer. A new\n"
+    "node also gets the addresses that all other nodes in the folder share.\n\n"
     "Example: kahuna-cli certs node n1=10.0.0.1 n2=10.0.0.2\n";
 
 // Drops a port, so addresses may be those of --initial-cluster.
@@ -89,7 +91,8 @@ result<std::string> make_certificates(const std::vector<std::string>& words, con
     text = folder + "/ca: a new authority; keep its ca.key in a safe place: it can create administrators\n";
   for (std::size_t i = 0; i < made->all.size(); ++i) {
     const auto& one = made->all[i];
-    text += one.folder + (one.is_renewal ? ": renewed, good until " : ": good until ") + day_of(one.expires_at) + '\n' +
+    text += one.folder + (one.is_renewal ? ": renewed, good until " : ": good until ") + day_of(one.expires_at) +
+            (one.shared_hosts.empty() ? "" : ", and like the other nodes also for " + shell::joined(one.shared_hosts)) + '\n' +
             next_step((*orders)[i], one);
   }
   return text;

@@ -1,9 +1,10 @@
-// Runs many commands at a time, and returns their answers in the order of the commands.
+// Runs many commands at a time, and keeps their order: they take effect in it, and their answers are given out in it.
 //
-// Takes only single operations on keys, outside of transactions. A command waits for earlier ones on its key if either of them
-// writes, so each is answered as if they ran one by one. Other clients may see writes to different keys in another order.
+// Takes only single operations on the present state of keys, outside of transactions. The commands that have gathered travel
+// together as one transaction, and only one such batch is under way. Each command still gets the answer that it would get
+// alone. A batch therefore has each key once, and one that is not committed is repeated in parts.
 //
-// One thread adds commands; another returns each answer as soon as possible, even without further input.
+// One thread adds commands, one sends them, and one gives out each answer as soon as possible, even without further input.
 #pragma once
 
 #include <chrono>
@@ -11,10 +12,9 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
-#include <map>
 #include <mutex>
-#include <string>
 #include <thread>
+#include <vector>
 
 #include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
@@ -25,8 +25,8 @@ namespace kahuna::cli {
 class command_pipeline {
  public:
   struct bounds {
-    std::size_t commands_max = 256;
-    std::size_t bytes_max = 8 << 20;  // of keys and values; a larger command runs alone
+    std::size_t commands_max = 256;     // of a batch
+    std::size_t bytes_max = 512 << 10;  // of its keys and values; a larger command runs alone
   };
 
   // The same as command_runner::start().
@@ -47,7 +47,7 @@ class command_pipeline {
   // Whether the pipeline may run it.
   static bool is_single(const request& asked);
 
-  // Waits while too many commands run, or the key is in use.
+  // Waits while too many commands are held.
   void run(request asked, json::value id = nullptr);
 
   // Waits until all answers are given out.
@@ -56,31 +56,30 @@ class command_pipeline {
  private:
   struct slot {
     answered content;
+    kv::step_operation operation;
     std::size_t bytes = 0;
-    std::string key;  // after a letter for its key space
-    bool is_writing = false;
-    bool is_done = false;
-    std::chrono::steady_clock::time_point began;
-  };
-  struct key_use {
-    std::size_t commands = 0;
-    bool is_written = false;
   };
 
-  void finish(slot& which, outcome what);
+  void send();
+  std::vector<slot*> next_batch();
+  // Returns the outcomes of the first commands. The others have had no effect, and are sent again.
+  std::vector<outcome> run_batch(const std::vector<slot*>& batch);
+  outcome await(const request& asked) const;
   void give_out();
 
   starter start_;
   taker take_;
   bounds limits_;
+  std::size_t batch_max_;  // of the next batch; only the sender uses it
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<slot> slots_;  // in command order; their addresses stay valid
-  std::map<std::string, key_use, std::less<>> keys_;
-  std::size_t bytes_ = 0;
+  std::deque<slot> waiting_;  // in command order, with the batch under way; their addresses stay valid
+  std::size_t waiting_bytes_ = 0;
+  std::deque<answered> ready_;
   bool is_giving_out_ = false;
   bool is_ending_ = false;
-  std::thread giver_;  // last: it uses all of the above
+  std::jthread sender_;  // these two last: they use all of the above
+  std::jthread giver_;
 };
 
 }  // namespace kahuna::cli

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <future>
 #include <iostream>
+#include <ranges>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@
 #include "client/shell/output/script_report.hpp"
 #include "cli/signals.hpp"
 #include "cli/interactive_shell.hpp"
+#include "cli/invitations.hpp"
 #include "cli/options.hpp"
 #include "cli/pager.hpp"
 #include "cli/password_prompt.hpp"
@@ -57,7 +59,7 @@ void tell_progress(const std::string& text) { std::cerr << text << std::endl; }
 exit_status status_of(const cli::session& session, const cli::options& chosen) {
   if (session.has_failed()) return had_error;
   if (chosen.is_checked && session.serves_nothing()) return nothing_served;
-  return chosen.is_checked && session.has_no() ? was_no : answered;
+  return session.has_refusal() || (chosen.is_checked && session.has_no()) ? was_no : answered;
 }
 
 // Whether a program or a file gets what is printed. What goes to /dev/null is for nobody.
@@ -99,7 +101,7 @@ int run_one_shot(shell::command_runner& runner, cli::session& session, const cli
     else
       session.print(given);
     session.remark(asked, given);
-    if (shell::is_no(given.what)) return chosen.is_checked ? was_no : had_error;
+    if (shell::is_no(given.what)) return chosen.is_checked || shell::is_refusal(asked, given.what) ? was_no : had_error;
   } else {
     session.set_alone(is_captured(STDOUT_FILENO));
     session.run_request(asked, 1);
@@ -197,8 +199,21 @@ std::string self_of(const cli::options& chosen) {
   return files && (*files)->self() != nullptr ? (*files)->self()->name : std::string();
 }
 
+// The profile follows the members, so that it outlasts all founders.
+void save_members(const client::cluster_overview& overview) {
+  const auto path = cli::profile_path(std::getenv);
+  auto saved = cli::read_profile(path).value_or(std::nullopt);
+  if (!saved) return;
+  saved->endpoints = overview.members | std::views::transform(&client::member_overview::address) | std::ranges::to<std::vector>();
+  if (const auto failure = cli::write_profile(path, *saved)) cli::say(failure->message + "; correct the addresses in it yourself");
+}
+
 shell::runner_context context_of(const cli::options& chosen, cli::shell_events& events) {
-  return {self_of(chosen), chosen.certs, [&events] { return events.is_connected(); }};
+  shell::runner_context context{self_of(chosen), chosen.certs, [&events] { return events.is_connected(); }};
+  if (chosen.is_of_profile) context.members_changed = save_members;
+  if (const auto all_certs = cli::authority_beside(chosen.certs))
+    context.invite = [all_certs](const shell::newcomer& node) { return cli::invite(*all_certs, node); };
+  return context;
 }
 
 // Nothing: it has been said why there is none.
@@ -296,7 +311,8 @@ int main(int argc, char** argv) {
     return answered;
   }
   const auto parsed = cli::parse_options(std::vector<std::string>(argv + 1, argv + argc),
-                                         {std::getenv("KAHUNA_CONNECT"), std::getenv("KAHUNA_CERTS"), std::getenv("KAHUNA_USER"), std::getenv("KAHUNA_CHECK"), environ});
+                                         {std::getenv("KAHUNA_CONNECT"), std::getenv("KAHUNA_CERTS"), std::getenv("KAHUNA_USER"), std::getenv("KAHUNA_CHECK"), environ,
+                                          [] { return cli::read_profile(cli::profile_path(std::getenv)); }});
   if (const auto* e = std::get_if<cli::usage_error>(&parsed)) return complain(e->message + " (--help tells more)", bad_usage);
   if (const auto* help = std::get_if<cli::help_request>(&parsed)) {
     std::cout << (help->topic.empty() ? cli::help_text() : shell::help_on(help->topic)) << std::flush;
@@ -308,6 +324,12 @@ int main(int argc, char** argv) {
   }
   const auto& chosen = std::get<cli::options>(parsed);
 
+  if (chosen.creation) {
+    const auto made = cli::create_cluster(*chosen.creation, cli::profile_path(std::getenv));
+    if (!made) return complain(made.error().message, bad_usage);
+    std::cout << *made << std::flush;
+    return answered;
+  }
   const auto* files = chosen.transfer ? std::get_if<cli::backup_command>(&*chosen.transfer) : nullptr;
   if (files != nullptr && cli::is_offline(*files)) return tell(cli::read_backups(*files));
   const auto* imported = chosen.transfer ? std::get_if<cli::import_command>(&*chosen.transfer) : nullptr;
@@ -317,8 +339,6 @@ int main(int argc, char** argv) {
   std::optional<cli::program_guard> guard;
   std::optional<cli::program_signals> program_signals;
   if (chosen.program) {
-    const auto& doubt = std::get<kv::statement>(chosen.program->asked).doubt;
-    if (!doubt.empty()) cli::say(doubt);
     pass_on(chosen);
     guard.emplace(cli::guard_settings(*chosen.program));
     program_signals.emplace();
@@ -354,7 +374,9 @@ int main(int argc, char** argv) {
     const bool is_usage = connection.error().code == errc::invalid_argument;
     const bool is_refused = connection.error().code == errc::unauthenticated || connection.error().code == errc::permission_denied;
     const bool is_other_port = connection.error().message.find(security::http_advice) != std::string::npos;
-    const auto advice = is_usage || is_refused || is_other_port ? "" : "; is a node running there? --connect HOST:PORT or KAHUNA_CONNECT names another";
+    const auto advice = is_usage || is_refused || is_other_port ? ""
+                        : chosen.is_of_profile ? "; is a node running there? These addresses are those of " + cli::profile_path(std::getenv).string()
+                                               : "; is a node running there? --connect HOST:PORT or KAHUNA_CONNECT names another";
     complain(std::string(to_string(connection.error().code)) + ": " + connection.error().message + advice, nobody_reached);
     return is_usage ? bad_usage : chosen.program ? cli::program_not_run_through : nobody_reached;
   }
@@ -387,7 +409,6 @@ int main(int argc, char** argv) {
   if (is_one_shot || !chosen.commands.empty()) session.set_script_input(std::cin);
   // A person may be asked where commands are given by options, too.
   if (is_console && can_ask() && (is_one_shot || !chosen.commands.empty())) session.set_confirmation(ask);
-  if (chosen.is_checked) session.set_checked();
   session.set_policy(chosen.on_error.value_or(cli::error_policy::roll_back));
   int status = had_error;
   try {

@@ -20,7 +20,6 @@
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/units.hpp"
 #include "client/shell/language/command_lexer.hpp"
-#include "core/base/text/plain_expiry.hpp"
 
 namespace kahuna::cli {
 
@@ -41,7 +40,7 @@ struct usage_failure : std::runtime_error {
 po::options_description describe_general() {
   po::options_description general("Options");
   auto add = general.add_options();
-  add("connect,c", po::value<std::string>()->value_name("HOST:PORT[,...]"), "connect to one of these nodes (default: KAHUNA_CONNECT or 127.0.0.1:4870)");
+  add("connect,c", po::value<std::string>()->value_name("HOST:PORT[,...]"), "connect to one of these nodes (default: KAHUNA_CONNECT, the profile that cluster create has saved, or 127.0.0.1:4870)");
   add("certs", po::value<std::string>()->value_name("DIR"), "use TLS with ca.crt, tls.crt and tls.key from this folder (default: KAHUNA_CERTS)");
   add("user", po::value<std::string>()->value_name("NAME"),
       "log in as this user (default: KAHUNA_USER). The password comes from KAHUNA_PASSWORD_FILE, KAHUNA_PASSWORD or a prompt. --certs then needs only ca.crt.");
@@ -49,11 +48,11 @@ po::options_description describe_general() {
   add("timeout", po::value<std::string>()->value_name("TIME"), "timeout of each command, from 1ms to 60s (default: 5s)");
   add("execute,e", po::value<std::vector<std::string>>()->value_name("COMMAND"), "run this command; may be repeated");
   add("raw", "print only the value, number, token or result of get, add, count, ttl, lock, eval or run");
-  add("check", "exit with status 4 after a negative answer, such as not set, not found, busy or an unhealthy cluster. KAHUNA_CHECK=1 does the same.");
+  add("check", "also exit with status 4 if a key is not found, a lock is free, or the cluster is degraded. KAHUNA_CHECK=1 does the same.");
   add("on-error", po::value<std::string>()->value_name("continue|rollback|stop"),
       "choose what follows an error, or a failed condition in a transaction. continue goes on, rollback rolls the open transaction back, "
       "and stop also skips the remaining commands. The default is continue at a terminal, and otherwise rollback.");
-  add("at-once", po::value<std::string>()->value_name("N"), "run up to N commands from standard input at the same time (default: 256)");
+  add("at-once", po::value<std::string>()->value_name("N"), "send up to N commands from standard input together; they keep their order (default: 256)");
   add("no-pager", "do not show long answers in a pager (KAHUNA_PAGER, PAGER or less)");
   add("help,h", "print this help");
   add("version", "print the version");
@@ -70,13 +69,13 @@ po::options_description describe_one_shot() {
   add("delete", text("KEY"), "delete KEY");
   add("extend", text("KEY"), "let KEY expire after the time of --expires");
   add("get-by-bucket", text("BUCKET"), "list the keys of BUCKET");
-  add("get-by-prefix", text("BUCKET"), "another name for --get-by-bucket");
+  add("get-by-prefix", text("BUCKET"), "the same as --get-by-bucket, or as --scan-by-prefix if the name ends with a slash");
   add("scan-by-prefix", text("PREFIX"), "list the keys that start with PREFIX");
   add("cluster", "show members, leaders and lag");
   add("status", "show whether the cluster is healthy");
   add("describe-partition", text("N"), "show the state of each replica of partition N, in the verbose form");
   add("value", text("VALUE"), "the value for --set; - reads it from standard input");
-  add("expires", text("TIME"), "the expiry for --set or --extend, such as 60s or 5m; a plain number means milliseconds, and 0 means never");
+  add("expires", text("TIME"), "the expiry for --set or --extend, such as 500ms, 60s or 5m; 0 means never");
   add("nx", "set the key only if it is absent");
   add("xx", "set the key only if it exists");
   add("cmp", text("VALUE"), "set, extend or delete the key only if its value is VALUE");
@@ -177,6 +176,10 @@ std::vector<po::option> take_option(const po::options_description& known, std::v
   }
   if (!value) {
     if (tokens.empty()) throw usage_failure(shown_name + " needs a value");
+    // `--value $VALUE --nx` with an empty variable would store the word.
+    constexpr std::array<std::string_view, 6> after_value{"--expires", "--nx", "--xx", "--cmp", "--cmprev", "--ephemeral"};
+    if (const auto& next = tokens.front(); shown_name == "--value" && std::ranges::contains(after_value, next))
+      throw usage_failure(next + " may be the option or the value; for the option, give the value before it, and for the text, write --value=" + next);
     value = std::move(tokens.front());
     tokens.erase(tokens.begin());
   }
@@ -224,6 +227,7 @@ class reader {
       chosen.endpoints = read_endpoints(variables_.connect, "KAHUNA_CONNECT");
     chosen.certs = has("certs") ? text("certs") : variables_.certs != nullptr ? variables_.certs : "";
     if (has("certs") && chosen.certs.empty()) throw usage_failure("--certs needs the folder of certificates that kahuna-cli certs makes");
+    take_profile(chosen);
     chosen.user = has("user") ? text("user") : variables_.user != nullptr ? variables_.user : "";
     if (has("user") && chosen.user.empty()) throw usage_failure("--user needs the name of a user");
     if (!chosen.user.empty() && chosen.certs.empty())
@@ -263,7 +267,7 @@ class reader {
 
   void refuse_misspelt_variables() const {
     static const std::vector<std::string_view> settings{"connect", "certs", "user", "check", "password", "password-file", "new-password-file",
-                                                        "pager", "history"};
+                                                        "pager", "history", "profile"};
     // Options without a variable.
     static constexpr std::array<std::pair<std::string_view, std::string_view>, 2> options_alone{{{"format", "format"}, {"timeout", "timeout"}}};
     for (const auto& found : find_misspelt(variables_.all, settings, options_alone)) {
@@ -284,12 +288,25 @@ class reader {
                         (digits.empty() ? "nothing" : escape_text(digits)));
   }
 
-  // A number is one of milliseconds.
   std::int64_t time(std::string_view name) const {
+    if (const auto why = why_unit_is_needed(text(name))) throw usage_failure("--" + std::string(name) + ' ' + text(name) + ' ' + *why);
     const auto ms = parse_duration_ms(text(name));
     if (const auto advice = advice_on_time(text(name)); !ms && !advice.empty())
       throw usage_failure("--" + std::string(name) + " must be a time, not " + escape_text(text(name)) + advice);
     return ms ? *ms : number(name);
+  }
+
+  // The profile's login is used only for the profile's nodes.
+  void take_profile(options& chosen) const {
+    const bool is_told = has("connect") || (variables_.connect != nullptr && *variables_.connect != '\0');
+    if (!variables_.saved || (is_told && !chosen.certs.empty())) return;
+    const auto saved = variables_.saved();
+    if (!saved) throw usage_failure(saved.error().message);
+    if (!*saved) return;
+    const auto is_saved = [&](const std::string& endpoint) { return std::ranges::contains((*saved)->endpoints, endpoint); };
+    chosen.is_of_profile = !is_told || std::ranges::all_of(chosen.endpoints, is_saved);
+    if (!is_told) chosen.endpoints = (*saved)->endpoints;
+    if (chosen.is_of_profile && chosen.certs.empty()) chosen.certs = (*saved)->certs;
   }
 
   bool is_check_wanted() const {
@@ -369,6 +386,11 @@ class reader {
       if (auto* restored = std::get_if<restore_command>(&order)) chosen.transfer = std::move(*restored);
       return;
     }
+    if (words.size() > 1 && words[0] == "cluster" && words[1] == "create") {
+      if (!chosen.commands.empty()) throw usage_failure("cluster create and -e exclude each other; give one of them");
+      chosen.creation.emplace(words.begin() + 2, words.end());
+      return;
+    }
     if (words.size() > 1 && words[0] == "cluster" && words[1] == "move") {
       if (!chosen.commands.empty()) throw usage_failure("cluster move and -e exclude each other; give one of them");
       chosen.transfer = usable(read_move_arguments(words));
@@ -414,21 +436,20 @@ class reader {
       return;
     }
     const auto line = line_of(words);
-    auto parsed = parse_input(line);
+    // A single command can't have the option `session`, so the value is meant.
+    const bool has_session_as_value = words.size() == 3 && to_lower(words[2]) == "session";
+    auto parsed = parse_input(line, unix_now_ms(), has_session_as_value ? shell::line_author::program : shell::line_author::person);
     if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) {
       if (words.front() == "begin") throw usage_failure(std::string(only_begun));
       const auto message = is_line ? wrong->message : in_plain_words(*wrong, line);
       const bool has_dashes = std::any_of(words.begin(), words.end(), [](const auto& word) { return word.size() > 2 && word.starts_with("--"); });
-      throw usage_failure(message + (has_dashes ? "; a command's own options have no dashes" : ""));
+      const bool needs_quotes = !is_line && message.ends_with("with the quotes");
+      throw usage_failure(message + (has_dashes ? "; a command's own options have no dashes" : needs_quotes ? ", and give the whole command as one argument" : ""));
     }
     auto* asked = std::get_if<request>(&parsed);
     if (asked == nullptr) throw usage_failure(escape_text(words.front()) + " works only in the interactive shell; to open it, run kahuna-cli without a command");
     if (command_of<kv::begin_command>(*asked) != nullptr) throw usage_failure(std::string(only_begun));
     refuse_brief(*asked);
-    // A single command can't have the option `session`, so the value was meant.
-    auto* said = std::get_if<kv::statement>(asked);
-    const auto* set = said != nullptr ? kv::set_of(said->what) : nullptr;
-    if (set != nullptr && to_lower(set->value.view()) == "session" && said->doubt == doubt_about_text("session", "VALUE")) said->doubt.clear();
     chosen.is_value_from_input = is_value_from_input(words, *asked);
     chosen.one_shot = std::move(*asked);
   }
@@ -479,12 +500,9 @@ class reader {
     const bool is_ephemeral = has("ephemeral");
     kv::statement statement{.op_name = (is_ephemeral ? "e" : "") + std::string(found->command), .key = text(found->name), .what = {}};
     const auto space = is_ephemeral ? kv::durability::ephemeral : kv::durability::persistent;
-    if (has("expires")) statement.doubt = doubt_about_expiry(text("expires"));
     if (found->name == "set") {
       if (!has("value")) throw usage_failure("--set needs --value");
       statement.what = read_set(space);
-      for (const std::string_view option : {"--expires", "--nx", "--xx", "--cmp", "--cmprev", "--ephemeral"})
-        if (text("value") == option) statement.doubt = doubt_about_text(option, "--value");
       chosen.is_value_from_input = text("value") == "-";
     } else if (found->name == "get") {
       kv::get_request request{.key = text("get"), .space = space};
@@ -499,8 +517,8 @@ class reader {
       statement.what = with_conditions(kv::extend_request{.key = text("extend"), .space = space, .expires = std::chrono::milliseconds(time("expires"))});
     } else {
       statement.key.reset();
-      statement.what =
-          kv::list_command{.is_scan = found->name == "scan-by-prefix", .prefix_or_bucket = text(found->name), .space = space};
+      const bool is_scan = found->name == "scan-by-prefix" || (found->name == "get-by-prefix" && !kv::names_bucket(text(found->name)));
+      statement.what = kv::list_command{.is_scan = is_scan, .prefix_or_bucket = text(found->name), .space = space};
     }
     chosen.one_shot = std::move(statement);
   }
@@ -599,11 +617,12 @@ std::string help_text() {
        << describe_one_shot()
        << "\nCommands:\n"
        << help_overview() << "\nExit status:\n"
-          "  0  Every command was answered.\n"
-          "  1  A command failed, or a transaction was not committed.\n"
+          "  0  Every command has done its job.\n"
+          "  1  A command failed, lacked a confirmation, or had incomplete input.\n"
           "  2  The usage was wrong.\n"
           "  3  No node could be reached.\n"
-          "  4  With --check, an answer was negative.\n"
+          "  4  A write was refused, a lock was not had, or the cluster is impaired.\n"
+          "     With --check, also any other answer was negative.\n"
           "  5  With --check, the cluster serves no requests.\n";
   return text.str();
 }

@@ -17,6 +17,7 @@
 #include "cli/transfer/etcd/etcd_import.hpp"
 #include "cli/transfer/redis/redis_import.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "cli/profile.hpp"
 #include "cli/web_console.hpp"
 
 namespace kahuna::cli {
@@ -30,12 +31,14 @@ struct options {
   std::vector<std::string> commands{};        // of -e, in their order; empty where there is a one-shot
   std::optional<request> one_shot{};          // named as its command is: --set with --ephemeral is "eset"
   std::optional<std::variant<export_command, import_command, backup_command, restore_command, etcd_import_command, redis_import_command, move_command>> transfer{};
+  std::optional<std::vector<std::string>> creation{};  // the words after `cluster create`
+  bool is_of_profile = false;                   // the cluster is that of the profile
   std::optional<console_command> console{};     // the web console is served here
   std::optional<program_command> program{};     // what is run under a lock, or for each change
   bool is_value_from_input = false;           // the one-shot set's value is still to be read from standard input
   bool is_paged = true;                       // long answers at a terminal
   bool is_raw = false;                        // the one-shot get's value is wanted as it is
-  bool is_checked = false;                    // a no has an exit status of its own
+  bool is_checked = false;                    // a read that finds nothing has the exit status of a refusal
   std::optional<error_policy> on_error{};     // what was chosen, if anything was
   std::size_t at_once = command_pipeline::bounds{}.commands_max;  // commands from standard input under way
 };
@@ -58,6 +61,7 @@ struct option_variables {
   const char* user = nullptr;
   const char* check = nullptr;
   const char* const* all = nullptr;  // the environment, searched for misspelt names
+  std::function<result<std::optional<profile>>()> saved{};  // reads the profile; empty: there is none
 };
 
 // `arguments` without the program's name. What is a number of 64 bits but of no sense for the operation passes: that is

@@ -115,7 +115,7 @@ void session::run_parsed(const input_line& what, std::string_view line, std::siz
 void session::run_request(const request& asked, std::size_t number) {
   auto refused = policy_ != error_policy::go_on ? transaction_.refuse(asked) : std::nullopt;
   // A no that has ended the transaction was counted when it came.
-  const bool is_echo = refused && is_checked_ && transaction_.has_ended_by_no();
+  const bool is_echo = refused && transaction_.has_ended_by_no();
   if (!refused) refused = refuse_deletion(asked);
   const auto* order = std::get_if<access_order>(&asked);
   if (!refused && is_watch(asked)) remark_before_watch(asked);
@@ -132,18 +132,17 @@ void session::run_request(const request& asked, std::size_t number) {
   write(given, id_);
   // What differs was shown: a person says whether to write it.
   for (const auto* shown = std::get_if<undo_answer>(&given.what); shown != nullptr && confirm_; shown = std::get_if<undo_answer>(&given.what)) {
-    const auto question = question_about(*shown);
+    const auto question = command_of<kv::undo_command>(asked)->is_preview ? std::nullopt : question_about(*shown);
     flush(given);
     if (!question || !confirm_(*question)) break;
     given = run_(confirmed(asked, *shown));
     write(given, id_);
   }
-  if (!is_echo) judge(given);
+  if (!is_echo) judge(asked, given);
   flush(given);
   remark(asked, given);
   remark_keys_below(asked, given);
   const bool is_to_roll_back = transaction_.take(asked, given.what, number);
-  if (is_to_roll_back && !given.is_error() && policy_ != error_policy::go_on && !is_checked_) has_failed_ = true;
   if (given.is_error() || is_to_roll_back || is_uncommitted(given.what)) take_error(is_to_roll_back);
 }
 
@@ -183,6 +182,7 @@ std::optional<outcome> session::refuse_deletion(const request& asked) {
   const auto count = count_of(found);
   if (count == 0) return delete_many_answer{};
   if (confirm_("delete " + std::to_string(count) + (count == 1 ? " key" : " keys") + range_of(*many, count == 1) + "? [y/N] ")) return std::nullopt;
+  has_failed_ = true;
   return delete_many_answer{};
 }
 
@@ -228,7 +228,7 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
   const auto take = [&](std::deque<command_pipeline::answered> ready) {
     for (const auto& [asked, given, id] : ready) {
       write(given, id);
-      judge(given);
+      judge(asked, given);
       remark(asked, given);
     }
     output_.flush();
@@ -295,8 +295,14 @@ void session::flush(const answer& a) {
   if (!((a.is_error() ? error_output_ : output_) << std::flush)) has_failed_ = true;
 }
 
+void session::judge(const request& asked, const answer& a) {
+  judge(a);
+  if (lacks_consent(asked, a.what)) has_failed_ = true;
+  if (is_refusal(asked, a.what)) has_refusal_ = true;
+}
+
 void session::judge(const answer& a) {
-  if (!a.is_answered() || (is_uncommitted(a.what) && !is_checked_)) has_failed_ = true;
+  if (!a.is_answered()) has_failed_ = true;
   if (is_no(a.what)) has_no_ = true;
   if (const auto* status = std::get_if<status_answer>(&a.what); status != nullptr && shell::serves_nothing(status->overview))
     serves_nothing_ = true;
@@ -349,39 +355,16 @@ void session::remark_access(const answer& a) {
 void session::remark(const request& asked, const answer& a) {
   if (asides_ == nullptr) return;
   remark_access(a);
-  if (const auto* script = std::get_if<script_answer>(&a.what)) *asides_ << script_caret(*script) << remark_lines(script->response) << std::flush;
+  if (const auto* script = std::get_if<script_answer>(&a.what)) *asides_ << script_caret(*script) << std::flush;
   const auto* statement = std::get_if<kv::statement>(&asked);
   if (statement == nullptr) return;
   const auto tell = [&](std::string_view kind, const std::string& text) {
     if (remarks_made_.insert(kind).second || style_.is_for_terminal) *asides_ << "-- " << text << std::endl;
   };
-  const auto tell_expiry = [&](const std::string& name, std::int64_t ms) {
-    if (ms > 0 && ms < 1000)
-      tell("expiry", escape_text(name) + " expires in " + std::to_string(ms) + " ms; for seconds write " + std::to_string(ms) + "s");
-  };
-  if (!statement->doubt.empty() && !is_watch(asked)) tell("doubt", statement->doubt);
   if (is_alone_ && ends_with_program(a))
     tell("ending", "the session ended with this command; to keep a key or lock, give ex TIME, or use an interactive shell");
-  const auto* set = kv::set_of(statement->what);
-  const auto* is_set = std::get_if<kv::set_response>(&a.what);
-  if (set != nullptr && is_set != nullptr && is_set->is_set) tell_expiry(*statement->key, set->lifetime_ms());
-  const auto* extend = std::get_if<kv::extend_request>(&statement->what);
-  const auto* is_extended = std::get_if<kv::extend_response>(&a.what);
-  if (extend != nullptr && is_extended != nullptr && is_extended->is_extended) tell_expiry(*statement->key, extend->lifetime_ms());
-  if (const auto* whole = std::get_if<atomic_answer>(&a.what); whole != nullptr && whole->is_done())
-    for (const auto& operation : whole->operations) {
-      if (const auto* one = std::get_if<kv::set_request>(&operation)) tell_expiry(one->key, one->lifetime_ms());
-      if (const auto* one = std::get_if<kv::extend_request>(&operation)) tell_expiry(one->key, one->lifetime_ms());
-    }
-  const auto* lock = std::get_if<kv::lock_command>(&statement->what);
-  if (lock != nullptr && std::holds_alternative<locked_answer>(a.what)) tell_expiry(lock->name, lock->expires_ms);
-  const auto* relock = std::get_if<kv::relock_command>(&statement->what);
-  const auto* is_relocked = std::get_if<kv::relock_response>(&a.what);
-  if (relock != nullptr && is_relocked != nullptr && is_relocked->is_relocked) tell_expiry(relock->name, relock->expires_ms);
-  const auto* wanted = std::get_if<kv::undo_command>(&statement->what);
-  const auto* compared = std::get_if<undo_answer>(&a.what);
-  if (!confirm_ && wanted != nullptr && !wanted->is_confirmed && compared != nullptr && !compared->plan->differences.empty())
-    tell("undo", "nothing was changed; write yes at the end to do it");
+  if (!confirm_ && lacks_consent(asked, a.what))
+    tell("undo", "nothing was changed; write yes at the end to do it, or preview if you only want to see the differences");
   if (is_captured_ && std::holds_alternative<kv::get_response>(a.what))
     tell("capture", "this output includes the revision and the time; kahuna-cli get KEY --raw prints the value alone");
 }
@@ -411,7 +394,7 @@ void session::remark_keys_below(const request& asked, const answer& a) {
   }
   const auto* list = std::get_if<kv::list_command>(&statement->what);
   const auto* listed = std::get_if<client::key_list>(&a.what);
-  const bool is_by_prefix = list != nullptr && listed != nullptr && statement->op_name.ends_with("get by prefix");
+  const bool is_by_prefix = list != nullptr && listed != nullptr && !list->is_scan && statement->op_name.ends_with("get by prefix");
   if (!is_by_prefix || list->limit != 0 || !list->after.empty() || list->as_of != timestamp{}) return;
   if (!remarks_made_.insert("prefix").second && !is_for_one) return;
   const auto shown = listed->items.size();
@@ -424,7 +407,6 @@ void session::remark_keys_below(const request& asked, const answer& a) {
 // It would wait for ever.
 void session::remark_before_watch(const request& asked) {
   const auto& statement = std::get<kv::statement>(asked);
-  if (asides_ != nullptr && !statement.doubt.empty()) *asides_ << "-- " << statement.doubt << std::endl;
   const auto& watch = std::get<kv::watch_command>(statement.what);
   if (asides_ == nullptr || !transaction_.is_none() || watch.kind != kv::watched_kind::key || !watch.name.ends_with('/')) return;
   if (const auto count = count_below(watch.name, watch.space); count != 0)

@@ -40,9 +40,6 @@ class session {
 
   void set_policy(error_policy policy) { policy_ = policy; }
 
-  // Answers that are a no are told apart from errors (has_no()), also where they end a script's transaction.
-  void set_checked() { is_checked_ = true; }
-
   // Asked before many keys are deleted by a command that does not say `yes`; without it such a command is refused.
   void set_confirmation(std::function<bool(const std::string& question)> confirm) { confirm_ = std::move(confirm); }
 
@@ -78,7 +75,7 @@ class session {
   // `line_bytes_max` is answered by an error as soon as it has so many, and skipped. The text may have any form of text_input.hpp.
   void run_lines(std::istream& input, std::size_t line_bytes_max = input_bytes_max);
 
-  // Likewise, with many commands under way at once where that changes no answer.
+  // Likewise, but single operations travel together (command_pipeline.hpp).
   void run_lines_at_once(std::istream& input, const command_pipeline::starter& start, command_pipeline::bounds limits);
 
   // After the last command: a transaction that is still open is rolled back, which is a failure. `report` is told of it.
@@ -90,10 +87,11 @@ class session {
   // Tells what was perhaps meant otherwise than it was done.
   void remark(const request& asked, const answer& a);
 
-  // Whether an answer was an error, or was not waited for, or could not be written; or a transaction has not committed as it should.
+  // Whether an answer was an error, or was not waited for, or could not be written; or a command lacked its consent, or a transaction its commit.
   bool has_failed() const { return has_failed_; }
 
-  // Whether an answer was a no (conditions.hpp).
+  // Whether an answer was a refusal, or any no (conditions.hpp).
+  bool has_refusal() const { return has_refusal_; }
   bool has_no() const { return has_no_; }
 
   // Whether `status` found no partition that is served.
@@ -121,6 +119,7 @@ class session {
   void remark_access(const answer& a);
   void take_error(bool is_to_roll_back);
   void write(const answer& a, const json::value& id);
+  void judge(const request& asked, const answer& a);
   void judge(const answer& a);
   void flush(const answer& a);
   void remark_keys_below(const request& asked, const answer& a);
@@ -142,11 +141,11 @@ class session {
   std::set<std::string_view> remarks_made_;
   json::value id_ = nullptr;  // of the request that is being answered
   std::optional<std::string> password_;  // likewise
-  bool is_checked_ = false;
   bool is_alone_ = false;
   bool is_captured_ = false;
   bool has_command_ = false;  // whether a line was more than blanks and comments
   std::atomic<bool> has_failed_ = false;
+  std::atomic<bool> has_refusal_ = false;
   std::atomic<bool> has_no_ = false;
   std::atomic<bool> serves_nothing_ = false;
   std::atomic<bool> has_ended_ = false;

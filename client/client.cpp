@@ -1,6 +1,7 @@
 #include "client/client.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "client/internal/client_implementation.hpp"
@@ -107,6 +108,14 @@ std::vector<result<kv::set_response>> client::set_many(std::vector<kv::set_reque
 }
 
 std::vector<result<kv::get_response>> client::get_many(std::vector<kv::get_request> requests) {
+  for (const auto space : {kv::durability::persistent, kv::durability::etcd}) {
+    auto present = requests | std::views::filter([&](const auto& one) { return one.space == space && !kv::is_of_history(one); });
+    const auto keys = present | std::views::transform(&kv::get_request::key) | std::ranges::to<std::vector>();
+    if (keys.size() < 2) continue;
+    const auto moment = implementation_->wait_for_read<result<timestamp>>(timeout_, [&](auto done) { submit_clock_of(keys, space, std::move(done)); });
+    if (!moment) return std::vector<result<kv::get_response>>(requests.size(), moment.error());
+    for (auto& one : present) one.as_of = *moment;
+  }
   return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(timeout_, false)));
 }
 

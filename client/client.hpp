@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -119,6 +120,7 @@ class client {
   // Many at once, under way at the same time: an answer for each, in the order of the requests. Not a transaction: each
   // stands for itself, and two on one key may be done in either order.
   std::vector<result<kv::set_response>> set_many(std::vector<kv::set_request> requests);
+  // Reads the present values of persistent keys as of one moment, so it never sees a part of a transaction.
   std::vector<result<kv::get_response>> get_many(std::vector<kv::get_request> requests);
 
   // Deletes the keys that start with `prefix`, which must not be empty, and returns their number. Not a transaction: a key that is set
@@ -135,8 +137,8 @@ class client {
   // Every live key of the bucket in key order, as one consistent read. One trailing '/' of `bucket` is dropped.
   result<key_list> get_by_bucket(const std::string& bucket, list_options options = {});
 
-  // Every live key that starts with `prefix`, over all partitions, in key order; all keys where it is empty. Consistent within a
-  // partition only, but for one as of a moment (list_options::as_of, is_as_of_now), which is one consistent read.
+  // Every live key that starts with `prefix`, over all partitions, in key order; all keys where it is empty. Persistent keys
+  // are one consistent read.
   result<key_list> scan_by_prefix(const std::string& prefix, list_options options = {});
 
   // The same a batch at a time, so that memory holds two pages a partition whatever there is (client/prefix_reading.hpp). A reading does
@@ -218,6 +220,8 @@ class client {
   result<timestamp> read_clock();
   // The same, but the cluster keeps only the history of these keys for such reads, instead of that of all.
   result<timestamp> read_clock_for(const std::optional<key_range>& keys);
+  // The same for reads of these keys alone. `done` runs once, on a thread of the client's or before this returns.
+  void submit_clock_of(std::span<const std::string> keys, kv::durability space, std::function<void(result<timestamp>)> done);
 
   // Where every node and every replica stands, for operators. Nodes that don't answer within the timeout, but within
   // 1.5 s at most, are shown as down. `described`: a partition whose replicas are described in words too.

@@ -5,10 +5,12 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <variant>
 
 #include "client/internal/answers.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/routing/partition_map.hpp"
 
 namespace kahuna::client {
 
@@ -35,16 +37,33 @@ struct clock_round {
   }
 };
 
+void ask_clocks(const client_channel& channel, const std::set<partition_id>& partitions,
+                std::function<void(result<timestamp>)> done, const std::optional<key_range>& held) {
+  if (partitions.empty()) return done(timestamp{});
+  const auto round = std::make_shared<clock_round>();
+  round->missing = partitions.size();
+  round->done = std::move(done);
+  for (const auto partition : partitions)
+    channel.ask(kv::read_clock_request{partition, held},
+                [round](kv::operation_response response) { round->take(std::move(response)); });
+}
+
 }  // namespace
 
 void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done,
                  const std::optional<key_range>& held) {
-  const auto round = std::make_shared<clock_round>();
-  round->missing = channel.slices.partitions;
-  round->done = std::move(done);
-  for (std::uint32_t p = 0; p < channel.slices.partitions; ++p)
-    channel.ask(kv::read_clock_request{partition_id{p}, held},
-                [round](kv::operation_response response) { round->take(std::move(response)); });
+  std::set<partition_id> all;
+  for (std::uint32_t p = 0; p < channel.slices.partitions; ++p) all.insert(partition_id{p});
+  ask_clocks(channel, all, std::move(done), held);
+}
+
+void read_clocks_of(const client_channel& channel, std::span<const std::string> keys, kv::durability space,
+                    std::function<void(result<timestamp>)> done) {
+  std::set<partition_id> partitions;
+  for (const auto& key : keys)
+    partitions.insert(space == kv::durability::etcd ? routing::partition_of_bucket(channel.slices, routing::etcd_prefix)
+                                                    : channel.partition_of(key));
+  ask_clocks(channel, partitions, std::move(done), std::nullopt);
 }
 
 namespace {

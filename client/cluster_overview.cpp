@@ -353,6 +353,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
       added.load = reply->second->load;
       added.report = reply->second->report;
       added.common_options = std::move(condition.common_options);
+      added.inherited_options = std::move(condition.inherited_options);
     }
   }
   for (auto& partition : overview.partitions) partition.takes_data = routing::room_of(map.placements[partition.id], rooms, away).takes_data;

@@ -53,6 +53,7 @@ struct member_overview {
   std::vector<std::string> trouble_kinds{};   // what each of `troubles` is about: "disk"
   // The options that all nodes should have alike, where they are not the defaults: "--logs own". None if the node does not say.
   std::optional<std::vector<std::string>> common_options{};
+  std::vector<std::string> inherited_options{};  // the others that a node that joins is to copy, in the same form
 };
 
 // Where a replica stands, of which its node told.

@@ -22,13 +22,13 @@ struct list_options {
   std::uint32_t limit = 0;  // 0 = all
   std::string after{};        // only keys greater than this
   timestamp as_of{};          // what was live then; 0 = now
-  bool is_as_of_now = false;  // of a scan: one moment for all partitions, which sees everything that was acknowledged before
+  bool is_as_of_now = false;  // of a scan that `resumes`: it still reads one moment, as every other scan does
   std::shared_ptr<result_meter> meter{};  // counts a list that is joined, and ends one that is too large; nullptr: nothing does
   std::string before{};                   // only keys less than this; empty = to the end
   bool is_reversed = false;               // the greatest key first; `limit` then keeps the greatest keys
   bool omits_values = false;              // only their sizes are wanted (kv::listed_key::value_bytes())
-  // Of read_prefix(): it waits for as long as a rate limit refuses it. Without a moment, it also goes on in a partition's later
-  // state if the earlier one is lost, as by an eviction. Each key that exists throughout is still read once.
+  // Of read_prefix(): it waits for as long as a rate limit refuses it. Without `as_of` and `is_as_of_now`, it reads each partition
+  // at a moment of its own, and goes on in a later state if that one is lost. Each key that exists throughout is still read once.
   bool resumes = false;
 };
 

@@ -10,6 +10,7 @@
 #include "core/access/rate_limiter.hpp"
 #include "core/api/collected_history.hpp"
 #include "core/api/validation.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
@@ -71,7 +72,9 @@ prefix_reading::prefix_reading(client_channel channel, list_query query)
     return;
   }
   // Ephemeral keys can't be read as of a moment: each partition is read as it is at its first page.
-  if (options_.space == kv::durability::ephemeral) options_.is_as_of_now = false;
+  if (!options_.resumes && options_.as_of == timestamp{}) options_.is_as_of_now = true;
+  if (options_.space == kv::durability::ephemeral || KAHUNA_PLANTED("list.partitions_read_apart"))
+    options_.is_as_of_now = false;
   if (options_.is_as_of_now || options_.as_of != timestamp{}) names_ = names_of(parts_.size(), argument_, options_);
 }
 

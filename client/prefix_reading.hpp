@@ -1,12 +1,12 @@
 // Reads all live keys of a bucket or with a prefix from all partitions, in key order or its reverse, and in batches.
 //
-//   auto reading = kahuna.read_prefix("services/", {.is_as_of_now = true});
+//   auto reading = kahuna.read_prefix("services/");
 //   reading->next([](result<std::vector<kv::listed_key>> batch) { … });       // an empty batch: that was all
 //
 // Holds at most two pages of each partition in memory, or one if there is a limit; the more partitions, the smaller the pages.
-// A bucket is in one partition, and takes one page. With a moment (list_options::as_of, is_as_of_now) this is one consistent
-// read: each partition first answers a read as of the moment, so that it has applied everything earlier; then every page is
-// read as of it.
+// A bucket is in one partition, and takes one page. Persistent keys are one consistent read: unless the options give a moment,
+// the highest clock of the partitions is taken. Each partition first answers a read as of that moment, so that it has applied
+// everything earlier. Then every page is read as of it.
 //
 // Shared with answers under way. One next() at a time, from any thread.
 #pragma once

@@ -3,6 +3,7 @@
 name: kahuna
 
 x-environment: &environment
+  KAHUNA_INSECURE: "true"
   KAHUNA_LISTEN: 0.0.0.0:4870
   KAHUNA_HTTP: 0.0.0.0:4871
   KAHUNA_REDIS: 0.0.0.0:6379

@@ -56,7 +56,7 @@ po::options_description describe_options() {
       ("logs", text(), "shared or own. With shared, partitions that have the same leader write to one log where they can. With own, each has its own log (default: shared)")
       ("max-value-size", text(), "size of the largest value, up to 16MiB. Give all nodes the same limit (default: 1MiB)")
       ("history-max-revisions", text(), "number of revisions of each key that compaction keeps (default: 0, which keeps all)")
-      ("history-max-age", text(), "how long old revisions are kept before compaction, such as 7d (default: 0, which keeps them forever)")
+      ("history-max-age", text(), "how long old revisions are kept before compaction, such as 7d (default: 0, which keeps them as long as the disks allow)")
       ("memory", text(), "memory that caches, memtables, ephemeral keys, requests and answers share. It is at least 256MiB (default: 80% of the container's limit, if there is one)")
       ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB, or an eighth of --memory if that is less)")
       ("ephemeral-shares", text(), "parts of that memory for the keys with a prefix, as PREFIX=SIZE,... These keys evict no others, and no others evict them (default: none)")
@@ -68,12 +68,13 @@ po::options_description describe_options() {
       ("former-zone", text(), "the zone that this node is to leave. Without it, a node keeps the zone that its cluster has stored")
       ("rejoin", "join again with an empty data directory, after this node has lost its data")
       ("first-start", "let a founder that has never run count toward the quorum, although another founder is permanently lost")
+      ("invited", "form a cluster only in a data directory that kahuna-node setup has prepared, and not on a disk that is empty or not mounted")
       ("rescue", "write the data of this stopped node to standard output, for kahuna-cli restore. Use it after the cluster has permanently lost its quorum")
       ("temporary", "run one node for tests, on free ports of 127.0.0.1, which it prints. It does not sync, removes its data, and ends with its parent")
       ("certs", text(), "folder with ca.crt, tls.crt and tls.key from kahuna-cli certs. It turns on TLS, users and rights")
       ("also-plain", "with --certs, also accept connections without TLS while you secure a running cluster")
       ("anonymous-user", text(), "with --certs, the user whose rights etcd's clients have without a login (default: they are refused)")
-      ("insecure", "confirms that every client is to have all rights, without --certs. Data that was secured needs this to be served openly.")
+      ("insecure", "confirms that every client is to have all rights, without --certs. A node needs this to listen beyond loopback, or to serve data that was secured")
       ("audit-log", text(), "file for the audit log, in JSON lines (default: the ordinary log with --certs, otherwise none)")
       ("audit-writes", "also record in the audit log who wrote which key")
       ("log-level", text(), "trace, debug, info, warn, error or off (default: info)")
@@ -105,6 +106,11 @@ struct setting {
 };
 using settings = std::map<std::string, setting>;
 
+// A node that joins gets these from a member, besides the ports and the common_options().
+constexpr auto inherited_names = std::to_array<std::string_view>({
+    "redis-lua", "http-serves", "http-origins", "http-names", "etcd-version", "read-mode", "history-max-revisions", "history-max-age",
+    "ephemeral-max-bytes", "ephemeral-shares", "anonymous-user", "also-plain", "audit-writes", "log-format"});
+
 // What other programs call these options.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 12> foreign_names{{
     {"name", "node-id"},         {"id", "node-id"},       {"data", "data-dir"},
@@ -134,7 +140,7 @@ std::string stray_argument(int argc, const char* const* argv) {
       return "'" + std::string(argument) + "' belongs to no option; " +
              (is_short ? "options begin with two dashes" : "a file of options is given by --config") + "; see --help";
     }
-    constexpr std::array<std::string_view, 7> without_value{"--temporary", "--rejoin", "--first-start", "--rescue", "--also-plain", "--insecure", "--audit-writes"};
+    constexpr std::array<std::string_view, 8> without_value{"--temporary", "--invited", "--rejoin", "--first-start", "--rescue", "--also-plain", "--insecure", "--audit-writes"};
     const bool has_value = std::find(without_value.begin(), without_value.end(), argument) == without_value.end();
     if (has_value && argument.find('=') == std::string_view::npos) ++i;
   }
@@ -170,7 +176,8 @@ result<settings> read_command_line(int argc, const char* const* argv) {
   for (const auto& [name, value] : values) {
     const auto* texts = boost::any_cast<std::vector<std::string>>(&value.value());
     // The command that `cluster add` prints may have these, and scripts append their own to it.
-    const bool may_repeat = name == "election-timeout" || name == "heartbeat-interval" || name == "logs" || name == "max-value-size";
+    const bool may_repeat = name == "election-timeout" || name == "heartbeat-interval" || name == "logs" || name == "max-value-size" ||
+                            name == "http" || name == "redis" || std::ranges::contains(inherited_names, name);
     if (texts != nullptr && texts->size() > 1 && !may_repeat) return wrong("--" + name + " is given " + std::to_string(texts->size()) + " times; give it once");
     given[name] = {texts != nullptr ? texts->back() : "true", "--" + name};
   }
@@ -265,6 +272,7 @@ class reader {
   // A number of milliseconds, or a time with units.
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
+    text(name, why_unit_is_needed);
     with_unit(name, into, least, most, {"a time", " ms", {"300ms", "5s", "7d"}}, [&](const std::string& value) -> std::optional<std::uint64_t> {
       const auto ms = parse_duration_ms(value);
       return ms && *ms >= 0 ? std::optional(static_cast<std::uint64_t>(*ms)) : std::nullopt;
@@ -439,8 +447,8 @@ bool is_origin(const std::string& origin) {
 // What must fit together.
 std::optional<error> check_together(node_options& options) {
   if (options.election_timeout_ms < 3 * options.heartbeat_interval_ms)
-    return wrong("--election-timeout " + std::to_string(options.election_timeout_ms) + " is less than 3 times --heartbeat-interval " +
-                 std::to_string(options.heartbeat_interval_ms) + "; raise the timeout, or lower the interval");
+    return wrong("--election-timeout " + std::to_string(options.election_timeout_ms) + "ms is less than 3 times --heartbeat-interval " +
+                 std::to_string(options.heartbeat_interval_ms) + "ms; raise the timeout, or lower the interval");
   if (options.join && options.is_initial_cluster_given)
     return wrong("--join and --initial-cluster are both given: a node either joins a cluster or forms one; give one of them");
   if (options.join && *options.join == options.listen)
@@ -514,7 +522,7 @@ result<node_options> parse(const settings& given) {
   read.choice<bool>("logs", options.shares_log, {{"own", false}, {"shared", true}});
   read.size("max-value-size", options.max_value_size, 1, 16u << 20);
   read.number("history-max-revisions", options.history_max_revisions, 0, many);
-  read.text("history-max-age", [](const std::string& value) { return doubt_age_limit(value, "revisions"); });
+  read.text("history-max-age", why_age_needs_unit);
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
   read.text("ephemeral-max-bytes", doubt_cache_size);
@@ -534,6 +542,7 @@ result<node_options> parse(const settings& given) {
   read.text("former-zone", [&](const std::string& value) { return store_name(value, options.former_zone); });
   read.choice<bool>("rejoin", options.rejoin, {{"true", true}, {"false", false}});
   read.choice<bool>("first-start", options.first_start, {{"true", true}, {"false", false}});
+  read.choice<bool>("invited", options.invited, {{"true", true}, {"false", false}});
   read.choice<bool>("rescue", options.rescue, {{"true", true}, {"false", false}});
   read.directory("certs", options.certs);
   read.choice<bool>("also-plain", options.also_plain, {{"true", true}, {"false", false}});
@@ -553,6 +562,10 @@ result<node_options> parse(const settings& given) {
   read.choice<config::log_format>("log-format", options.log_format, {{"text", config::log_format::text}, {"json", config::log_format::json}});
   if (read.failure()) return *read.failure();
   if (auto failure = check_together(options)) return std::move(*failure);
+  options.inherited.push_back("--http " + (options.http ? options.http->text() : "off"));
+  if (options.redis) options.inherited.push_back("--redis " + options.redis->text());
+  for (const auto& [name, one] : given)
+    if (std::ranges::contains(inherited_names, name) && one.value != "false") options.inherited.push_back("--" + name + (one.value == "true" ? "" : ' ' + one.value));
   return options;
 }
 
@@ -593,6 +606,26 @@ std::vector<std::string> common_options(const node_options& options) {
   return found;
 }
 
+result<configuration> configuration_of(const std::map<std::string, std::string>& invited, int argc, const char* const* argv) {
+  auto merged = read_command_line(argc, argv);
+  if (!merged) return merged.error();
+  for (const auto& [name, value] : invited) merged->try_emplace(name, value, "the invitation's " + name);
+  std::string text = "# Written by kahuna-node setup. kahuna-node --help lists all options.\n";
+  for (auto& [name, one] : *merged) {
+    if (!option_names().contains(name) || is_for_command_line(name) || name == "config" || name == "rescue")
+      return wrong(one.origin + " cannot be written into a configuration; leave it out");
+    // The node may be started in any folder.
+    if ((name == "data-dir" || name == "certs" || name == "audit-log") && !one.value.empty() && !one.value.starts_with('~'))
+      one.value = std::filesystem::absolute(one.value).lexically_normal();
+    const auto line = line_of_setting(name, one.value);
+    if (!line) return wrong(one.origin + " has characters that a configuration file cannot hold; give another value");
+    text += *line;
+  }
+  auto options = parse(*merged);
+  if (!options) return options.error();
+  return configuration{std::move(text), std::move(*options)};
+}
+
 result<std::variant<information, node_options>> load_node_options(int argc, const char* const* argv, const char* const* environment) {
   using outcome = std::variant<information, node_options>;
   auto merged = read_command_line(argc, argv);
@@ -601,8 +634,10 @@ result<std::variant<information, node_options>> load_node_options(int argc, cons
     std::ostringstream text;
     text << "kahuna-node runs one node of a Kahuna cluster. It reads each option from the\n"
             "command line, the environment (as in KAHUNA_DATA_DIR) or the file named by\n"
-            "--config, in that order. Times and sizes can have units, as in 300ms, 7d or\n"
-            "2MiB. Without a unit, they are milliseconds and bytes.\n\n"
+            "--config, in that order. Times and sizes have units, as in 300ms, 7d or 2MiB.\n\n"
+            "kahuna-node setup [DIR] [--no-start] [options] < INVITATION installs and starts\n"
+            "a node that kahuna-cli cluster create, add or replace has invited. With DIR, its\n"
+            "configuration, certificates and data go into that folder.\n\n"
          << describe_options();
     return outcome(information{text.str()});
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -72,11 +73,22 @@ struct node_options {
   std::string former_zone;       // that the node may leave; "": none
   std::string log_level = "info";
   config::log_format log_format = config::log_format::text;
+  bool invited = false;          // it forms a cluster only in a directory that `setup` has prepared
+  std::vector<std::string> inherited;  // what a node that joins is to copy: "--redis 10.0.0.1:6379"
   std::string empty_config;      // the file of --config, where it sets nothing
 };
 
 // Returns the options that all nodes should have alike, where they are not the defaults: "--logs own".
 std::vector<std::string> common_options(const node_options& options);
+
+// The text of a configuration file, and what it sets.
+struct configuration {
+  std::string text;
+  node_options options;
+};
+
+// The command line wins over the options of an invitation. Errors: as for load_node_options().
+result<configuration> configuration_of(const std::map<std::string, std::string>& invited, int argc, const char* const* argv);
 
 // What --help and --version print.
 struct information {

@@ -91,4 +91,13 @@ result<std::vector<file_setting>> parse_settings(std::string_view text, const st
   return found;
 }
 
+std::optional<std::string> line_of_setting(const std::string& name, const std::string& value) {
+  for (const std::string quote : {"", "\"", "'"}) {
+    auto line = name + " = " + quote + value + quote + '\n';
+    const auto read = parse_settings(line, {});
+    if (read && read->size() == 1 && read->front().value == value) return line;
+  }
+  return std::nullopt;
+}
+
 }  // namespace kahuna::config

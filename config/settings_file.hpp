@@ -5,6 +5,7 @@
 // mistakes are refused with the reason.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,5 +23,8 @@ struct file_setting {
 
 // Error: invalid_argument, with the line and `path`.
 result<std::vector<file_setting>> parse_settings(std::string_view text, const std::string& path);
+
+// Returns the line that sets this value; nullopt: no line can.
+std::optional<std::string> line_of_setting(const std::string& name, const std::string& value);
 
 }  // namespace kahuna::config

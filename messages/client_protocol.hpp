@@ -385,6 +385,7 @@ struct node_condition {
   std::vector<std::string> trouble_kinds{};         // what each of `troubles` is about: "disk"
   // The options that all nodes should have alike, where they are not the defaults: "--logs own".
   std::vector<std::string> common_options{};
+  std::vector<std::string> inherited_options{};  // the others that a node that joins is to copy, in the same form
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -396,6 +397,7 @@ struct node_condition {
     if (class_version >= 3) archive& led;
     if (class_version >= 4) archive& history& helpful_bytes& is_nearly_full;
     if (class_version >= 5) archive& horizons& history_options& unreached& trouble_kinds& common_options;
+    if (class_version >= 6) archive& inherited_options;
   }
 };
 
@@ -439,5 +441,8 @@ BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 4)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 4)
-BOOST_CLASS_VERSION(kahuna::messages::node_condition, 5)
+BOOST_CLASS_VERSION(kahuna::messages::node_condition, 6)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
+
+template <>
+inline constexpr std::array<kahuna::messages::growth, 2> kahuna::messages::growths_of<kahuna::messages::node_condition>{{{9, 5}, {10, 6}}};

@@ -31,6 +31,7 @@
 #include "node/program_file.hpp"
 #include "node/recovery/rescue.hpp"
 #include "node/monitoring/systemd_notify.hpp"
+#include "node/setup/setup.hpp"
 #include "node/startup/temporary_node.hpp"
 
 // Read by jemalloc when it starts: memory that was freed goes back to the system after 5 s, by a thread of its own. Blocks of 4 MiB and more
@@ -232,6 +233,18 @@ int main(int argc, char** argv) {
   kahuna::node::keep_large_blocks_in_huge_pages();
   kahuna::messages::raise_open_files_max();
   ::umask(S_IRWXG | S_IRWXO);  // The stores and the audit log are for this user alone.
+  if (argc > 1 && std::string_view(argv[1]) == "setup") {
+    if (argc > 2 && (std::string_view(argv[2]) == "--help" || std::string_view(argv[2]) == "-h")) {
+      argv[1] = argv[2];
+      argc = 2;
+    } else {
+      if (::isatty(STDIN_FILENO) == 1) return fail(2, "setup reads an invitation; write: kahuna-node setup < NAME.invitation");
+      const auto done = kahuna::node::set_up({argv + 2, argv + argc}, std::cin);
+      if (!done) return fail(2, done.error().message);
+      std::cout << *done << std::flush;
+      return 0;
+    }
+  }
   // Blocked before any thread exists, so that sigwait below is the only place that sees them.
   const auto signals = ending_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);

@@ -30,6 +30,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
   cluster_settings.program_version = config::version;
   cluster_settings.may_share_logs = options.shares_log;
   cluster_settings.common_options = config::common_options(options);
+  cluster_settings.inherited_options = options.inherited;
   cluster_settings.start_number = random_number() | 1;
   cluster_settings.damages = damages;
   http_places->on_map(member.newest);

@@ -88,12 +88,12 @@ ports::common::front_settings running_node::implementation::front_settings() con
   settings.cluster.endpoints = {own_endpoint(options)};
   settings.threads = std::max(connection_threads, 1u);
   settings.certs = options.certs;
-  settings.users = [users = access] {
+  settings.users = [users = access, &level = level] {
     const bool is_compared = users->is_compared();
     const auto note_use = [shared = users.get()](const messages::act_for& who) {
       if (who.shown_by == messages::shown_by::password) shared->note_use(who.user, who.since_ms);
     };
-    return ports::common::known_users{users->newest(), is_compared, note_use};
+    return ports::common::known_users{users->newest(), is_compared, note_use, level.get()};
   };
   settings.is_login_valid = [](const access::access_record& users, const messages::act_for& who) {
     return !actors::why_out(users, actors::identity_of(who));

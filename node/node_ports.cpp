@@ -1,5 +1,7 @@
 #include "node/node_ports.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "messages/connection/open_files.hpp"
@@ -21,11 +23,29 @@ bool is_protected(const config::node_options& options, const std::vector<message
   return std::ranges::all_of(listening, &messages::listener::is_loopback) || (!options.certs.empty() && !options.also_plain);
 }
 
+std::optional<error> why_exposed(const config::node_options& options, const std::vector<messages::listener>& listening) {
+  if (!options.certs.empty() || options.insecure || std::ranges::all_of(listening, &messages::listener::is_loopback))
+    return std::nullopt;
+  return error{errc::invalid_argument,
+               "every machine that reaches --listen " + options.listen.text() +
+                   " could read and delete all keys; give --certs, as \"kahuna-cli cluster create\" sets it up, or give "
+                   "--insecure if that is intended"};
+}
+
 }  // namespace
+
+// Any port shows which addresses the host stands for. The real port reports the errors.
+std::optional<error> why_exposed(const config::node_options& options) {
+  if (!options.certs.empty() || options.insecure) return std::nullopt;
+  const auto listening = messages::listen_on(options.listen.host, 0).value_or(std::vector<messages::listener>());
+  for (const auto& listener : listening) ::close(listener.socket);
+  return why_exposed(options, listening);
+}
 
 result<node_port> open_node_port(const config::node_options& options) {
   const auto listening = listen_for(options.listen, "--listen");
   if (!listening) return listening.error();
+  if (auto why = why_exposed(options, *listening)) return std::move(*why);
   node_port port;
   port.is_for_this_machine =
       std::all_of(listening->begin(), listening->end(), [](const auto& listener) { return listener.is_loopback; });

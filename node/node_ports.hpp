@@ -20,6 +20,9 @@ struct node_port {
 };
 
 // Error: a message that tells the operator what to correct.
+// Refuses a port that would serve other machines without a login, unless the options consent to that.
+std::optional<error> why_exposed(const config::node_options& options);
+
 result<node_port> open_node_port(const config::node_options& options);
 // Errors as above. Requires that an http port is configured.
 result<std::vector<messages::listener>> open_http_port(const config::node_options& options);

@@ -47,7 +47,7 @@ credentials_choice node_security::choice() const {
 }
 
 void node_security::tell_openness(bool is_for_this_machine, prometheus_metrics& metrics) {
-  watcher_.begin(events_, certificates_, {is_for_this_machine, options_.insecure, options_.also_plain}, options_.listen.text());
+  watcher_.begin(events_, certificates_, options_.also_plain, options_.listen.text());
   metrics.read_security_by([this, is_for_this_machine] { return reading(is_for_this_machine); });
 }
 

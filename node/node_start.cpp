@@ -38,6 +38,8 @@ result<std::unique_ptr<running_node>, start_failure> running_node::start(const c
 std::optional<start_failure> running_node::implementation::start() {
   if (auto failure = divide_memory()) return failure;
   if (const auto failure = secured.open()) return start_failure{2, failure->message};
+  // Before the node joins a cluster, which it could not take back.
+  if (const auto refusal = why_exposed(options)) return start_failure{2, refusal->message};
   const auto choice = secured.choice();
   auto inspected = persistence::data_directory::inspect(options.data_dir);
   if (!inspected) return failure_of(inspected.error());
@@ -77,6 +79,9 @@ std::optional<start_failure> running_node::implementation::start() {
     agreed = membership_of(options, *found);
   } else if (options.join || options.rejoin) {
     agreed = join_cluster(options, choice);
+  } else if (options.invited && !persistence::data_directory::is_invited(options.data_dir)) {
+    return start_failure{2, options.data_dir + ": has no data, although this node was set up before; mount its disk, or give " +
+                                "--rejoin if the data is lost and the other nodes are running"};
   } else {
     agreed = found_cluster(options);
   }
@@ -179,6 +184,7 @@ std::optional<start_failure> running_node::implementation::open_data() {
   directory = std::move(opened.value());
   if (!options.certs.empty() && !options.also_plain && !persistence::data_directory::was_secured(options.data_dir))
     if (const auto wrong = persistence::data_directory::remember_secured(options.data_dir)) return failure_of(*wrong);
+  persistence::data_directory::forget_invited(options.data_dir);
   budget = routing::budget_of(disk->look().marks);
   // A memtable that fills up before the flush would be written as a file of its own.
   budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, directory->memtable_bytes() / 4 * 3);

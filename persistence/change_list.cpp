@@ -24,10 +24,9 @@ constexpr char older_upto_kind = 'O';
 
 constexpr std::size_t block_bytes_max = 8 << 10;
 
-// Rows of expiries and extensions are checked when the applied stamp is this much later. By then nearly all transactions that
-// may change them are decided. Backups have read them, too: the row of an extension is stale once the key is extended again,
-// but a backup needs each key's last extension before its moment. For each row written two are checked, to catch up.
-constexpr std::uint64_t settled_ms = 180'000;  // history_hold::held_for_default
+// Rows of expiries are checked when the applied stamp is this much later. By then nearly all transactions that may change them
+// are decided. For each row written two are checked, to catch up.
+constexpr std::uint64_t settled_ms = 180'000;
 constexpr std::size_t looked_at_for_each = 2;
 
 // Extended keys remembered, in 64 KiB.
@@ -255,6 +254,10 @@ void change_list::append(const std::vector<kv::mutation>& mutations, timestamp b
         put_row(kind::extended, version.modified, mutation.key, version.revision);
         to_look_at_ += looked_at_for_each;
       }
+      if (mutation.replaced) {
+        const auto stored = key_of_former_expiry(mutation.key, version.modified);
+        unwritten_.put(family::change, stored, encode_record(stored, *mutation.replaced));
+      }
       continue;
     }
     if (version.created <= before || version.created > upto) {
@@ -289,6 +292,44 @@ std::string change_list::key_of_row(kv::change_row::kind what, timestamp stamp, 
   stored.append(key).push_back('\0');
   stored.push_back(static_cast<char>(what));
   return stored;
+}
+
+std::string change_list::key_of_former_expiry(std::string_view key, timestamp extended) const {
+  auto stored = prefix_ + former_expiry_kind;
+  stored.append(key).push_back('\0');
+  append_be64(stored, extended.value);
+  return stored;
+}
+
+key_range change_list::former_expiries_of(const key_range& keys) const {
+  return stored_range(prefix_ + former_expiry_kind, keys);
+}
+
+result<std::optional<kv::former_expiry>> change_list::former_expiry_after(std::string_view key, timestamp after,
+                                                                          timestamp upto) const {
+  const key_range range{key_of_former_expiry(key, after + 1), key_of_former_expiry(key, upto + 1)};
+  const auto cursor = unwritten_.cursor(family::change, range);
+  cursor->seek(range.from);
+  if (!cursor->is_valid()) {
+    if (const auto damage = cursor->damage()) return damaged_list(damage->message);
+    return std::optional<kv::former_expiry>();
+  }
+  const auto found = decode_record<kv::former_expiry>(cursor->key(), cursor->value());
+  if (!found) return damaged_list(found.error().message);
+  return std::optional(*found);
+}
+
+std::optional<error> change_list::walk_extensions(std::string_view key, timestamp after,
+                                                  const std::function<bool(timestamp)>& visit) const {
+  const key_range range{key_of_former_expiry(key, after + 1), key_of_former_expiry(key, timestamp{~std::uint64_t{0}})};
+  const auto cursor = unwritten_.cursor(family::change, range, reading::once);
+  for (cursor->seek(range.from); cursor->is_valid(); cursor->next()) {
+    const auto stored = cursor->key();
+    if (stored.size() != range.from.size()) return damaged_list("no former expiry is stored under " + printable(stored));
+    if (!visit(timestamp{read_be64(stored.data() + stored.size() - sizeof(timestamp))})) return std::nullopt;
+  }
+  if (const auto damage = cursor->damage()) return damaged_list(damage->message);
+  return std::nullopt;
 }
 
 void change_list::put_row(kv::change_row::kind what, timestamp stamp, const std::string& key, std::int64_t revision) {
@@ -337,8 +378,7 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
   {
     row_reader rows(*this, {from, end_key}, reading::once);
     for (; rows.row() != nullptr && left > 0; rows.next(), --left) {
-      const auto what = rows.row()->what;
-      if (what != kv::change_row::kind::expires && what != kv::change_row::kind::extended) continue;
+      if (rows.row()->what != kv::change_row::kind::expires) continue;
       const auto found = judge(*rows.row());
       if (found == verdict::later) break;
       if (found == verdict::is_void) gone.emplace_back(rows.stored_key());

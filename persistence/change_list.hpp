@@ -4,6 +4,7 @@
 //
 //   change   partition:be32 'B' last_stamp:be64                → changes of rising stamps, up to this one
 //            partition:be32 'R' stamp:be64 key 0x00 kind:u8    → revision: changes out of order, expiries, and extensions
+//            partition:be32 'X' key 0x00 stamp:be64             → the expiry that the extension with this stamp has replaced
 //            partition:be32 'S'                                → the stamp after which the list begins
 //            partition:be32 'V'                                → the key, without the partition, up to which rows were checked
 //            partition:be32 'E'                                → the scopes whose old rows are erased, if there are scopes
@@ -16,8 +17,9 @@
 //   2. a block has rows of entries between two checkpoints. If its last stamp is above the checkpoint found at a start, it is
 //      dropped: the log repeats its rows. Repeated rows outside of blocks get the same keys.
 //   3. a block ends with an entry, so no stamp is in two blocks.
-//   4. a row of an expiry or an extension is erased only if it is stale, and never on disk before the versions that make it so.
-//      If a version expires at that time again, its row is written again.
+//   4. the row of an expiry is erased early only if it is stale, and never on disk before the versions that make it so. If a
+//      version expires at that time again, its row is written again.
+//   5. a former expiry is erased together with the row of its extension.
 //
 // Extending a key makes the row of its former expiry stale. If that expiry is remembered from a recent extension, its row is
 // erased at once. To know all expiries, replicas would have to read versions with each entry. So other rows are checked after
@@ -75,7 +77,7 @@ class change_list {
   // A row whose time has passed. `later`: stop here for now.
   enum class verdict : std::uint8_t { stays, is_void, later };
   using expiry_judge = std::function<verdict(const kv::change_row& row)>;
-  // Checks the next expiries and extensions that are well below the applied stamp, and erases the stale ones.
+  // Checks the next expiries that are well below the applied stamp, and erases the stale ones.
   void erase_void(timestamp applied, const expiry_judge& judge);
   // Whether erase_void() is due before the next checkpoint, because many such rows were written.
   bool is_void_due() const { return to_look_at_ >= looked_at_min; }
@@ -87,6 +89,13 @@ class change_list {
   // is interrupted by made-up extensions, so that the visitor can stop.
   std::optional<error> walk_rows(timestamp from, const std::string& key,
                                  const kv::partition_store::change_visitor& visit) const;
+  // Returns the expiry that the key's first extension with after < stamp <= upto has replaced. Error: data_corrupted.
+  result<std::optional<kv::former_expiry>> former_expiry_after(std::string_view key, timestamp after, timestamp upto) const;
+  // See kv::partition_store.
+  std::optional<error> walk_extensions(std::string_view key, timestamp after,
+                                       const std::function<bool(timestamp)>& visit) const;
+  // Returns the stored keys of the former expiries of these keys.
+  key_range former_expiries_of(const key_range& keys) const;
   // Requires that the list has begun. Later changes are complete, except collected ones.
   timestamp begins_after() const { return *begins_after_; }
 
@@ -114,6 +123,7 @@ class change_list {
   void close_block();
   std::string key_of(char kind, timestamp stamp) const;
   std::string key_of_row(kv::change_row::kind what, timestamp stamp, const std::string& key) const;
+  std::string key_of_former_expiry(std::string_view key, timestamp extended) const;
   void put_row(kv::change_row::kind what, timestamp stamp, const std::string& key, std::int64_t revision);
   void put_expiry(timestamp stamp, const std::string& key, std::int64_t revision);
   // Erases the row of the key's former expiry, if remembered.

@@ -108,7 +108,10 @@ bool change_list::erase_old_rows() {
       const auto stored = cursor->key();
       if (cursor->is_at_gap() || stored.size() <= head_bytes + row_suffix_bytes) continue;
       const timestamp stamp{read_be64(stored.data() + head_bytes - sizeof(timestamp))};
-      if (!is_kept(stamp, stored.substr(head_bytes, stored.size() - head_bytes - row_suffix_bytes))) gone.emplace_back(stored);
+      const auto key = stored.substr(head_bytes, stored.size() - head_bytes - row_suffix_bytes);
+      if (is_kept(stamp, key)) continue;
+      if (stored.back() == static_cast<char>(kv::change_row::kind::extended)) gone.push_back(key_of_former_expiry(key, stamp));
+      gone.emplace_back(stored);
     }
     range.from = cursor->is_valid() ? std::string(cursor->key()) : range.to;
   }

@@ -16,6 +16,7 @@ namespace kahuna::persistence {
 inline constexpr char block_kind = 'B';
 inline constexpr char row_kind = 'R';
 inline constexpr char erased_kind = 'E';
+inline constexpr char former_expiry_kind = 'X';
 
 // In the key of a row with its own record, the user's key is followed by a NUL and the kind.
 inline constexpr std::size_t row_suffix_bytes = 2;

@@ -36,6 +36,7 @@ constexpr const char* newest_map_name = "newest-map";
 constexpr const char* access_name = "access";
 constexpr const char* rejoin_name = "rejoin";
 constexpr const char* secured_name = "secured";
+constexpr const char* invited_name = "invited";
 
 constexpr std::size_t files_deleted_at_once = 100;
 
@@ -202,7 +203,7 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
       const auto name = entry.path().filename().string();
       // The last one is in the root of each ext4 file system, which may be given to a node as a whole.
       if (name == lock_name || name == new_identity_name || name == spare_file::name || name == "lost+found") continue;
-      if (name == damaged_name || name == claimed_name || name.starts_with(rejoin_name) || name.starts_with(secured_name)) continue;
+      if (name == damaged_name || name == claimed_name || name.starts_with(rejoin_name) || name.starts_with(secured_name) || name.starts_with(invited_name)) continue;
       if (name == "log" || name == "data" || name == "log.synced")
         return damage(file + ": is missing beside the data; restore it from a copy, or replace this node");
       return usage(path + ": holds '" + name + "' and is no data directory of Kahuna; give an empty one");
@@ -246,6 +247,14 @@ std::optional<open_failure> data_directory::remember(const std::string& path, co
 std::optional<open_failure> data_directory::remember_claim(const std::string& path, const std::string& text) {
   return write_record(path, claimed_name, text + '\n');
 }
+
+bool data_directory::is_invited(const std::string& path) { return !read_small_file(path + '/' + invited_name).is_missing(); }
+
+std::optional<open_failure> data_directory::remember_invited(const std::string& path) {
+  return write_record(path, invited_name, "kahuna-node setup has prepared this directory. Its node may form a cluster here once.\n");
+}
+
+void data_directory::forget_invited(const std::string& path) { ::unlink((path + '/' + invited_name).c_str()); }
 
 bool data_directory::was_secured(const std::string& path) { return !read_small_file(path + '/' + secured_name).is_missing(); }
 

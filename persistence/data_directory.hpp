@@ -97,6 +97,10 @@ class data_directory {
   static std::optional<open_failure> remember(const std::string& path, const rejoin_note& note);
   // Writes the file `claimed`; durable when it returns.
   static std::optional<open_failure> remember_claim(const std::string& path, const std::string& text);
+  // The file `invited` lets a node with that option form a cluster here. The node deletes it once it has data.
+  static bool is_invited(const std::string& path);
+  static std::optional<open_failure> remember_invited(const std::string& path);
+  static void forget_invited(const std::string& path);
   // Whether the file `secured` is there, or cannot be looked for.
   static bool was_secured(const std::string& path);
   // Writes that file; durable when it returns.

@@ -58,7 +58,7 @@ void data_store::erase_place(bool is_second) {
   const auto batch = store_->make_batch();
   for (const auto f : replicated_families) batch->erase_range(f, from, to);
   if (const auto failure = store_->write(*batch, sync::no)) fatal_(*failure);
-  store_->note_erased({from, to}, store_->file_bytes_of({{from, to}}));
+  store_->note_erased({from, to}, store_->file_bytes_of({{from, to}}, family::main));
 }
 
 std::optional<error> data_store::clear(ordered_store& store, partition_id partition) {
@@ -69,7 +69,7 @@ std::optional<error> data_store::clear(ordered_store& store, partition_id partit
     append_be32(from, partition.value | place);
     append_be32(to, (partition.value | place) + 1);
     for (const auto f : replicated_families) batch->erase_range(f, from, to);
-    store.note_erased({from, to}, store.file_bytes_of({{from, to}}));
+    store.note_erased({from, to}, store.file_bytes_of({{from, to}}, family::main));
   }
   std::string meta;
   append_be32(meta, partition.value);

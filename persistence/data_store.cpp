@@ -152,7 +152,13 @@ std::optional<error> data_store::tend_index() {
 }
 
 std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
-  return store_->file_bytes_of({stored_range(prefix(), keys)});
+  return store_->file_bytes_of({stored_range(prefix(), keys)}, family::main);
+}
+
+// The rows of the extensions are in the order of time, so they cannot be measured. Each takes about twice as much as its former
+// expiry, which shares its key with its neighbours.
+std::uint64_t data_store::file_bytes_of_extensions(const key_range& keys) const {
+  return 3 * store_->file_bytes_of({changes_.former_expiries_of(keys)}, family::change);
 }
 
 void data_store::store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) {
@@ -208,10 +214,6 @@ void data_store::erase_void_expiries() {
     // Whoever reads what is damaged is told.
     if (!newest) return verdict::stays;
     if (*newest) bytes += (*newest)->value.size();
-    if (row.what == kv::change_row::kind::extended) {
-      const bool is_last = *newest && (*newest)->revision == row.revision && (*newest)->modified == row.stamp;
-      return is_last ? verdict::stays : verdict::is_void;
-    }
     return kv::expires_at(*newest, row.stamp) ? verdict::stays : verdict::is_void;
   });
 }

@@ -10,7 +10,7 @@
 //   meta    partition:be32                              → applied_state
 //   transaction   partition:be32 'P' id                 → prepared_transaction     id: began_at:be64 client:be64 number:be64
 //                 partition:be32 'R' id                 → transaction_record
-//   change  what changed when (change_list.hpp)
+//   change  what changed when, and the former expiries of versions (change_list.hpp)
 //   session partition:be32 number:be64 'S'              → session_part
 //           partition:be32 number:be64 'K' key          → timestamp: what hangs on it (kv::session_hold)
 //   index   the newest version of each key (index/present_index.hpp)
@@ -127,6 +127,12 @@ class data_store final : public kv::partition_store {
   bool has_all_expiries() override;
   bool lists_all_expiries() const override { return changes_.has_begun() && !changes_.has_older_upto(); }
   void erase_old_changes() override;
+  bool keeps_former_expiries() const override { return level_->get() >= kv::former_expiry::level_min; }
+  result<kv::former_expiry> expiry_at(std::string_view key, const kv::version& stored, timestamp moment) const override;
+  std::optional<error> walk_extensions(std::string_view key, timestamp after, const std::function<bool(timestamp)>& visit) const override {
+    return changes_.walk_extensions(key, after, visit);
+  }
+  std::uint64_t file_bytes_of_extensions(const key_range& keys) const override;
   std::optional<error> tend_index() override;
   std::optional<std::uint8_t> index_built_percent() const override {
     return index_.building_after() != nullptr ? std::optional(built_percent_) : std::nullopt;

@@ -78,7 +78,7 @@ void data_store::remove(std::span<const kv::removal> removals, bool has_writes) 
     places.back().to = std::max(places.back().to, end);
     last_key = &removal.key;
   }
-  const auto bytes = is_measured ? store_->file_bytes_of(places) * weight : 0;
+  const auto bytes = is_measured ? store_->file_bytes_of(places, family::main) * weight : 0;
   if (bytes == 0) return;
   for (const auto& place : places) {
     erased_.from = erased_bytes_ == 0 ? place.from : std::min(erased_.from, place.from);
@@ -134,6 +134,16 @@ kv::attempted_version data_store::attempt_latest(std::string_view key, std::uint
 
 result<std::optional<kv::version>> data_store::at_revision(std::string_view key, std::int64_t revision) const {
   return read_key(key, [&](const auto& source) { return lookup_of(key).exact(source, revision, false); });
+}
+
+// Extensions before format level 10 have left no former expiry. The next expiry that is known stands in for it.
+result<kv::former_expiry> data_store::expiry_at(std::string_view key, const kv::version& stored, timestamp moment) const {
+  const kv::former_expiry last{stored.modified, stored.expires_at_ms};
+  if (stored.modified <= moment) return last;
+  const auto former = changes_.former_expiry_after(key, moment, stored.modified);
+  if (!former) return damaged(key, former.error().message);
+  if (*former) KAHUNA_SOMETIMES("store.former_expiry_read");
+  return former->value_or(last);
 }
 
 // Returns nullopt if the index does not tell.
@@ -207,8 +217,9 @@ class data_store::walker {
 
   std::optional<error> run(const visitor& visit) {
     if (is_one_key()) {
-      const auto found = store_.newest_if_visible(keys_.from, asked_.visible);
+      auto found = store_.newest_if_visible(keys_.from, asked_.visible);
       if (!found) return found.error();
+      if (auto damage = *found ? take_back_extensions(keys_.from, (*found)->newest) : std::nullopt) return damage;
       if (*found && (*found)->newest) visit(keys_.from, &*(*found)->newest);
       if (*found) return std::nullopt;
     }
@@ -254,6 +265,15 @@ class data_store::walker {
     return history_steps_ >= history_steps_max || (cursor_ && cursor_->is_spent()) || (indexed_ && indexed_->is_spent());
   }
 
+  std::optional<error> take_back_extensions(std::string_view key, std::optional<kv::version>& seen) const {
+    if (!seen) return std::nullopt;
+    const auto then = store_.expiry_at(key, *seen, asked_.visible);
+    if (!then) return then.error();
+    seen->modified = then->modified;
+    seen->expires_at_ms = then->expires_at_ms;
+    return std::nullopt;
+  }
+
   // Goes to the next key of the index. Returns nothing at the end of the walk.
   result<std::optional<seen_version>> read_indexed() {
     const auto found = indexed_->next(keys_);
@@ -262,7 +282,7 @@ class data_store::walker {
     const auto& row = (*found)->row;
     set_key((*found)->key);
     note_omitted(0);
-    if (row ? row->version.created > asked_.visible : (*found)->is_departed) {
+    if (row ? row->version.modified > asked_.visible : (*found)->is_departed) {
       auto older = store_.latest_by(key(), asked_.visible);
       if (!older) return older.error();
       return std::optional(seen_version{std::move(*older), true});
@@ -308,6 +328,7 @@ class data_store::walker {
       if (asked_.is_reversed) seek(versions_);
       auto seen = store_.newest_created_by(asked_.visible, *cursor_, key());
       if (!seen) return seen.error();
+      if (auto damage = take_back_extensions(key(), seen->version)) return *damage;
       found = std::move(*seen);
     }
     if (auto damage = damage_of(*cursor_, store_.partition_)) return *damage;

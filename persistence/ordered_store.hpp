@@ -104,8 +104,8 @@ class ordered_store {
   virtual std::optional<error> flush() = 0;
 
   // --- the place on disk of what was erased; all thread safe
-  // What files of `main` hold of the ranges, about; of many not all are measured.
-  virtual std::uint64_t file_bytes_of(const std::vector<key_range>& /*ranges*/) const { return 0; }
+  // What files of a family hold of the ranges, about; of many not all are measured.
+  virtual std::uint64_t file_bytes_of(const std::vector<key_range>& /*ranges*/, family /*of*/) const { return 0; }
   // What had about so much in the files is erased, and written: its place is to come back once that is worth it. A range of one partition's keys.
   virtual void note_erased(key_range /*range*/, std::uint64_t /*bytes*/) {}
   virtual bool is_compaction_due(merging /*what*/) const { return false; }

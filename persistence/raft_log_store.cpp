@@ -349,7 +349,7 @@ void raft_log_store::add(partition_id partition, const raft::log_write& write) {
     batch_->put(family::main, key, sealed(key, *write.start));
     key_range gone{before_entry(partition, log_index{0}), entry_key(partition, write.start->at.index + 1)};
     batch_->erase_range(family::main, gone.from, gone.to);
-    const auto bytes = store_->file_bytes_of({gone});
+    const auto bytes = store_->file_bytes_of({gone}, family::main);
     store_->note_erased(std::move(gone), bytes);
   }
   if (write.truncate_from)

@@ -62,7 +62,8 @@ struct cluster_settings {
   std::function<std::uint64_t()> started_at_ms{};  // when this node was started, by the cluster's time; Unix time
   replica::layout_options layout{};
   kv::history_limits history{};  // this node's options for the keys without a rule
-  std::vector<std::string> common_options{};  // as in messages::node_condition
+  std::vector<std::string> common_options{};  // these two as in messages::node_condition
+  std::vector<std::string> inherited_options{};
 };
 
 struct cluster_state {

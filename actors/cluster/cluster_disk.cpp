@@ -61,14 +61,11 @@ std::vector<routing::partition_room> cluster_disk::judge_rooms() {
   const auto in_force = routing::limits_in_force(map.history, options);
 
   std::vector<routing::partition_room> judged(map.placements.size());
-  std::map<std::string, routing::history_horizons::pressure> pressed;
+  std::map<std::string, std::size_t> pressed;
   for (std::uint32_t partition = 0; partition < judged.size() && !shortages.empty(); ++partition) {
     auto& room = judged[partition] = routing::room_of(map.placements[partition], rooms, away, lost);
     routing::press_history(room, map.placements[partition], shortages, in_force, lost);
-    for (const auto& [prefix, kept_ms] : room.pressed) {
-      ++pressed[prefix].partitions;
-      pressed[prefix].is_urgent |= room.is_urgent;
-    }
+    for (const auto& [prefix, kept_ms] : room.pressed) ++pressed[prefix];
   }
   horizons_.step(pressed, reports, now);
   for (auto& room : judged)
@@ -145,7 +142,7 @@ void cluster_disk::sum_usage() {
         {{"prefix", rule.prefix},
          {"at", format_utc(rule.given_up_ms, "%FT%TZ")},
          {"complete_since", format_utc(rule.since_ms, "%FT%TZ")},
-         {"reason", "the disks were short; enlarge them, or shorten a rule with \"cluster set history\""}});
+         {"reason", "the disks were short; enlarge them, or set a limit with \"cluster set history\", which is then kept"}});
   }
 }
 

@@ -87,6 +87,7 @@ messages::node_condition cluster_condition::own() const {
     if (member.id != settings.self && !state.peers.connected().contains(member.id)) condition.unreached.push_back(member.id);
   condition.may_share_logs = settings.may_share_logs;
   condition.common_options = settings.common_options;
+  condition.inherited_options = settings.inherited_options;
   condition.http_address = settings.http->url(settings.self);
   return condition;
 }

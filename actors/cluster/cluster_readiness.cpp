@@ -84,10 +84,12 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
       !routing::is_same_endpoint(map.members.front().address, said))
     verdict = {false, "the cluster has not yet stored this node's new address, " + said};
   const bool is_formed = state.settings.level->is_formed();
+  const bool has_newest_level = is_formed && state.settings.level->get() == format_level_max;
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
-  if (verdict.is_ready && formation_.holds(state.settings.is_forming, is_formed, has_heard_all_, now_of(*self_)))
-    verdict = {false, is_formed ? "this node has not heard from all founders of the new cluster yet"
-                                : "the new cluster has not stored its first partition map yet"};
+  if (verdict.is_ready && formation_.holds(state.settings.is_forming, has_newest_level, has_heard_all_, now_of(*self_)))
+    verdict = {false, !is_formed       ? "the new cluster has not stored its first partition map yet"
+                      : has_heard_all_ ? "the new cluster has not raised its format level yet"
+                                       : "this node has not heard from all founders of the new cluster yet"};
   // While partitions have no leader, the nodes that it waits for are named already.
   if (!takes_part(state)) {
     const std::string why = "this node has no data yet, and votes once the other members know it";

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/etcd/messages.hpp"
 #include "messages/security/client_number.hpp"
 
 namespace kahuna::actors {
@@ -62,6 +63,13 @@ error not_known_yet() {
           "start the other nodes, then retry"};
 }
 
+std::optional<access::right> right_on_answered_keys(const kv::operation& op) {
+  const auto* read = std::get_if<kv::etcd_read_request>(&op);
+  if (read == nullptr || read->method != kv::etcd_method::lease_time_to_live) return std::nullopt;
+  const auto asked = protobuf::decode<etcd::lease_request>(read->message.view());
+  return asked && asked->is_for_revocation ? access::right::write : access::right::read;
+}
+
 client_rights::client_rights(peer_identity owner, std::uint64_t said_number, const access::access_record& record)
     : owner_(std::move(owner)),
       said_number_(said_number),
@@ -75,6 +83,16 @@ void client_rights::judge_by(const access::access_record& record) {
 }
 
 std::optional<error> client_rights::refusal(const access::needs& wanted) const { return rights_.refusal(wanted); }
+
+std::optional<error> client_rights::refusal(access::right needed, const kv::operation_response& response) const {
+  const auto* told = std::get_if<kv::etcd_response>(&response);
+  if (told == nullptr || rights_.may({needed})) return std::nullopt;
+  const auto lease = protobuf::decode<etcd::lease_time_to_live_response>(told->message.view());
+  const auto is_allowed = [&](const std::string& key) { return rights_.may({needed, access::range_kind::key, key}); };
+  if (lease && std::ranges::all_of(lease->keys, is_allowed)) return std::nullopt;
+  return error{errc::permission_denied, "user " + owner_.identity.name + " may not " + std::string(access::text_of(needed)) +
+                                            " all keys of this lease; an administrator can grant that right"};
+}
 
 std::uint64_t client_rights::number_of(std::uint64_t said) const {
   return said == said_number_ ? number_ : security::client_number(text_hashed(owner_.identity), said);

@@ -24,6 +24,10 @@ peer_identity identity_of(const messages::act_for& who);
 // have been down when the user was added, and have started again before the others.
 error not_known_yet();
 
+// Returns the right that a user needs on each key that the answer names, if the request asks for the keys of an etcd lease.
+// Only the answer says which keys those are.
+std::optional<access::right> right_on_answered_keys(const kv::operation& op);
+
 class client_rights {
  public:
   // `said_number`: the client's own number for itself.
@@ -41,6 +45,8 @@ class client_rights {
 
   // permission_denied, or nothing.
   std::optional<error> refusal(const access::needs& wanted) const;
+  // The same for the keys of a lease that a response names. The error names none of them.
+  std::optional<error> refusal(access::right needed, const kv::operation_response& response) const;
   // Replaces the client's own number in transactions by that in the cluster. Clients that may not write get no locks.
   void make_own(kv::operation& op) const;
 

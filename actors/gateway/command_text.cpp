@@ -54,6 +54,7 @@ command_text words_of(const access::access_command& command) {
                         [](const set_limits& c) { return line("user limit", c.name + ' ' + text_of(c.limits)); },
                         [](const add_secret& c) { return line("user add-secret", c.name); },
                         [](const revoke_secret& c) { return line("user revoke-secret", c.name + age_of(c)); },
+                        [](const log_out& c) { return line("logout", c.name); },
                     },
                     command);
 }

@@ -305,6 +305,8 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
 std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection, messages::access_request& asked) {
   auto words = words_of(asked.what);
   auto refusal = why_refused(self, connection, asked.what);
+  if (std::holds_alternative<access::log_out>(asked.what) && self->state.settings.level->get() < access::log_out::level_min)
+    refusal = kv::unknown_to("some of the cluster's nodes");
   auto* restored = std::get_if<access::restore_access>(&asked.what);
   if (const auto* owner = connection.login(); !refusal && restored != nullptr && owner != nullptr)
     refusal = keep_admitted(*owner, restored->record);

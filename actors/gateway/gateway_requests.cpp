@@ -51,6 +51,8 @@ void answer_to(gateway_pointer self, const client_connection& client, const gate
                kv::operation_response&& response, instant evaluated_at, instant now) {
   auto& state = self->state;
   auto* connection = state.connections->find(client.number);
+  if (const auto* judged = request.right_on_answer && connection != nullptr ? rights_of(state, *connection) : nullptr)
+    if (auto refusal = judged->refusal(*request.right_on_answer, response)) response = std::move(*refusal);
   auto bytes = kv::payload_bytes(response);
   if (bytes > small_bytes_max && connection != nullptr) {
     if (request.is_repeatable && !has_room(state, *connection, bytes)) {
@@ -210,6 +212,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
                                                   deadline);
   if (const auto* asking = std::get_if<client_connection>(&from)) {
     entry->subject = summary->subject;
+    entry->right_on_answer = right_on_answered_keys(request.op);
     entry->operations = summary->operations;
     entry->asked = operations_asked(request.op, *summary);
     if (state.settings.audited->takes_writes() &&

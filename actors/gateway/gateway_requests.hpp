@@ -71,6 +71,7 @@ struct gateway_request {
   std::size_t operations = 1;                      // of a client's request
   kv::copied_subject subject{};                    // of a client's request
   operation_counts asked{};                        // of a client's request
+  std::optional<access::right> right_on_answer{};  // of a client's request; see right_on_answered_keys()
 };
 
 class gateway_requests {

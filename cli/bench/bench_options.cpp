@@ -32,7 +32,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   po::options_description described("kahuna-bench [options]");
   const auto text = [] { return po::value<std::string>(); };
   described.add_options()
-      ("connect,c", text(), "nodes to connect to, as HOST:PORT,... (default: 127.0.0.1:4870)")
+      ("connect,c", text(), "nodes to connect to, as HOST:PORT,... (default: KAHUNA_CONNECT or 127.0.0.1:4870)")
       ("certs", text(), "use TLS with ca.crt, tls.crt and tls.key from this folder (default: KAHUNA_CERTS)")
       ("user", text(), "log in as this user (default: KAHUNA_USER). The password comes from KAHUNA_PASSWORD_FILE, KAHUNA_PASSWORD or a prompt. --certs then needs only ca.crt.")
       ("workload", text(), "set, get, mixed, bucket, cas, eset, eget, add, rmw, transfer, transfer-once, limiter, lock, told, sessions or age (default: mixed)")
@@ -113,6 +113,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   if (given.contains("user")) options.user = given["user"].as<std::string>();
   else if (const char* user = std::getenv("KAHUNA_USER")) options.user = user;
   if (given.contains("connect")) options.endpoints = split(given["connect"].as<std::string>());
+  else if (const char* nodes = std::getenv("KAHUNA_CONNECT"); nodes != nullptr && *nodes != '\0') options.endpoints = split(nodes);
   using both = std::pair<workload, std::optional<kv::durability>>;
   both chosen{options.workload, std::nullopt};
   choice("workload", chosen,

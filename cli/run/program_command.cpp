@@ -21,8 +21,9 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> kn
   return std::find(known.begin(), known.end(), to_lower(word.substr(0, 16))) != known.end();
 }
 
-// Removes an option and its time from the words. False: the time is invalid.
-bool take_time(std::vector<std::string>& words, std::string_view option, milliseconds least, milliseconds& into) {
+// Removes an option and its time from the words. Returns what is wrong with that time. `range`: in words, for that error.
+std::optional<std::string> take_time(std::vector<std::string>& words, const std::string& option, milliseconds least,
+                                     const std::string& range, milliseconds& into) {
   for (std::size_t at = 2; at < words.size(); ++at) {
     if (is_one_of(words[at], {option})) {
       if (at + 2 < words.size() && is_time_in_two_words(words[at + 1], words[at + 2])) {
@@ -30,15 +31,18 @@ bool take_time(std::vector<std::string>& words, std::string_view option, millise
         words.erase(words.begin() + static_cast<std::ptrdiff_t>(at + 2));
       }
       const auto ms = at + 1 < words.size() ? parse_duration_ms(words[at + 1]) : std::nullopt;
-      if (!ms || milliseconds(*ms) < least || *ms > kv::session_ttl_ms_max) return false;
+      if (const auto why = ms ? why_unit_is_needed(words[at + 1]) : std::nullopt)
+        return "the time " + words[at + 1] + ' ' + *why;
+      if (!ms || milliseconds(*ms) < least || *ms > kv::session_ttl_ms_max)
+        return "expected a time after " + option + ", " + range;
       into = milliseconds(*ms);
       const auto first = words.begin() + static_cast<std::ptrdiff_t>(at);
       words.erase(first, first + 2);
-      return true;
+      return std::nullopt;
     }
     if (is_one_of(words[at], {"of", "wait", "ex", "delay", "note", "grace", "ttl"})) ++at;
   }
-  return true;
+  return std::nullopt;
 }
 
 bool has_option(const std::vector<std::string>& words, std::string_view option) {
@@ -66,10 +70,9 @@ std::expected<program_command, std::string> read_program(const std::vector<std::
   const bool is_lock = is_election || is_one_of(words.front(), {"lock"});
   if (is_lock) {
     words.front() = "lock";
-    if (!take_time(words, "grace", milliseconds(0), order.grace))
-      return std::unexpected("expected a time after grace, such as 30s, at most 10m");
-    if (!take_time(words, "ttl", milliseconds(1000), order.ttl))
-      return std::unexpected("expected a time after ttl, from 1s to 10m");
+    auto wrong = take_time(words, "grace", milliseconds(0), "such as 30s, at most 10m", order.grace);
+    if (!wrong) wrong = take_time(words, "ttl", milliseconds(1000), "from 1s to 10m", order.ttl);
+    if (wrong) return std::unexpected(std::move(*wrong));
     if (has_option(words, "ex"))
       return std::unexpected("ex cannot be combined with a command, which holds the lock as long as it runs; leave out ex");
     if (is_election && (has_option(words, "shared") || has_option(words, "of")))

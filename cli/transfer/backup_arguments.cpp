@@ -41,9 +41,9 @@ class backup_reader {
     order.is_for_folder = order.what == action::save && !is_at_end();
     while (!is_at_end()) {
       if (order.what == action::save && skip("full"))
-        order.full_after_ms = take_time_of_option(order);
+        order.full_after_ms = take_time();
       else if (order.what == action::save && skip("keep"))
-        order.keep_ms = take_time_of_option(order, /*is_age_limit=*/true);
+        order.keep_ms = take_time(/*is_age_limit=*/true);
       else if (order.what == action::show && skip("as"))
         order.as_of = take_moment();
       else if (order.what == action::show && skip("etcd"))
@@ -65,6 +65,10 @@ class backup_reader {
         read_omission(order);
       } else if (skip("anyway")) {
         order.accepts_loss = true;
+      } else if (skip("insecure")) {
+        order.is_insecure = true;
+      } else if (skip("preview")) {
+        order.is_preview = true;
       } else if (skip("follow")) {
         order.follows = true;
       } else if (skip("yes")) {
@@ -82,7 +86,7 @@ class backup_reader {
       } else if (!order.range) {
         order.places.push_back(words_[at_++]);
       } else {
-        fail("as of MOMENT, yes or nothing more");
+        fail("as of MOMENT, preview, yes or nothing more");
       }
     }
     if (order.follows && (order.range || order.as_of != timestamp{} || order.places.size() != 1))
@@ -92,6 +96,10 @@ class backup_reader {
       throw wrong_words{"users are restored only with everything; leave out `without users`"};
     if (order.is_without_waiting && (order.range || order.follows))
       throw wrong_words{"only a restore that opens a new cluster waits; leave out `without waiting`"};
+    if (order.is_preview && order.is_confirmed) throw wrong_words{"preview and yes contradict each other; give one of them"};
+    if (!order.range && order.is_preview)
+      throw wrong_words{
+          "preview is only for parts: key KEY, by bucket BUCKET or by prefix PREFIX; to see all keys: backup show"};
     if (!order.range && order.is_confirmed)
       throw wrong_words{
           "yes is only for parts: key KEY, by bucket BUCKET or by prefix PREFIX; everything is restored into an empty cluster, "
@@ -155,20 +163,11 @@ class backup_reader {
   std::uint64_t take_time(bool is_age_limit = false) {
     if (is_at_end()) fail("a time, such as 1d");
     const auto text = take_time_text();
-    if (const auto doubt = doubt_age_limit(text, "backups"); doubt && is_age_limit)
-      throw wrong_words{"keep " + text + ' ' + *doubt};
+    if (const auto why = is_age_limit ? why_age_needs_unit(text) : why_unit_is_needed(text))
+      throw wrong_words{"the time " + text + ' ' + *why};
     const auto ms = parse_duration_ms(text);
     if (!ms || *ms <= 0) throw wrong_words{"expected a time, such as 1d, found " + named(text) + advice_on_time(text)};
     return static_cast<std::uint64_t>(*ms);
-  }
-
-  // Reads the time after `full` or `keep`.
-  std::uint64_t take_time_of_option(backup_command& order, bool is_age_limit = false) {
-    const auto first = at_;
-    const auto ms = take_time(is_age_limit);
-    if (const auto doubt = doubt_about_bare_time(words_[first]); at_ == first + 1 && !doubt.empty())
-      order.doubts.push_back(words_[first - 1] + ' ' + doubt);
-    return ms;
   }
 
   // Reads the rest of `as of MOMENT`, after `as`.

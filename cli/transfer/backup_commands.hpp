@@ -37,7 +37,6 @@ struct backup_command {
   bool is_of_etcd = false;                   // also for `show`: the keys of etcd's clients
   std::string program{};                     // the version of this program
   bool omits_nothing = false;                // the file also has the keys whose rules say `no backups`
-  std::vector<std::string> doubts{};         // remarks on words that were perhaps meant otherwise
 };
 
 struct restore_command {
@@ -47,6 +46,8 @@ struct restore_command {
   bool is_without_users = false;
   bool is_without_waiting = false;  // no request that was meant for the former cluster can reach this one
   bool is_confirmed = false;
+  bool is_preview = false;    // only the differences are shown
+  bool is_insecure = false;   // the keys of a secured cluster may go into an open one
   bool accepts_loss = false;  // `anyway`: everything is restored although the files are incomplete
   bool follows = false;       // the cluster becomes a standby, and gets every later backup of the folder
   std::function<bool(const std::string& question)> confirm{};  // empty: there is no terminal to ask at

@@ -105,8 +105,7 @@ transfer_report import_exactly(client::client& connection, const import_command&
     if (unread) return error{errc::aborted, *unread};
     return nullptr;
   };
-  auto planned = plan_exactly(of_file, keys_of(connection.read_prefix(*prefix, {.space = order.space, .is_as_of_now = true})),
-                              unix_ms(*clock));
+  auto planned = plan_exactly(of_file, keys_of(connection.read_prefix(*prefix, {.space = order.space})), unix_ms(*clock));
   if (!planned) return nothing_done(unread.value_or("the cluster's keys can't be read: " + in_words(planned.error())));
   auto& plan = *planned;
 
@@ -116,7 +115,7 @@ transfer_report import_exactly(client::client& connection, const import_command&
   if (order.is_preview) return {what + "; nothing was changed", true};
   if (!order.is_confirmed && !order.confirm) return nothing_done(what + "; write yes at the end of the command to do it");
   say(what);
-  if (!order.is_confirmed && !order.confirm("go on? [y/N] ")) return {"nothing was changed", true};
+  if (!order.is_confirmed && !order.confirm("go on? [y/N] ")) return {"nothing was changed", false};
 
   if (!file.begin_again()) return nothing_done("the file cannot be read again");
   signals.reset();

@@ -90,10 +90,8 @@ transfer_report export_env(client::client& connection, client::prefix_reading& r
 
 transfer_report export_keys(client::client& connection, const export_command& order) {
   const auto& what = order.what;
-  const bool is_now = what.as_of == timestamp{};
   const auto reading = connection.read_prefix(
-      what.prefix_or_bucket,
-      {.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = is_now});
+      what.prefix_or_bucket, {.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of});
   if (order.is_env) return export_env(connection, *reading, order);
   const stop_signals signals;
   progress shown("exported", 0);

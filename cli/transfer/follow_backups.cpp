@@ -158,7 +158,9 @@ class backup_follower {
     standby_ = modes->front().standby;
     value_bytes_max_ = modes->front().value_bytes_max;
     // A mistaken folder must neither close the cluster nor disturb the command that follows the right one.
-    if (const auto found = read_folder(); !found) return ended_by(found.error());
+    const auto found = read_folder();
+    if (!found) return ended_by(found.error());
+    if (const auto why = why_exposed(found->newest())) return ended_by(*why);
     if (const auto refusal = take_cluster(modes->front())) return ended_by(*refusal);
     while (!signals_.is_raised()) {
       if (auto end = take_turn()) return *end;
@@ -353,7 +355,12 @@ class backup_follower {
     return finish_writing({summary, true}, state.newest());
   }
 
+  std::optional<error> why_exposed(const backup::file_head& head) {
+    return order_.is_insecure ? std::nullopt : shell::why_exposed(connection_, head);
+  }
+
   std::optional<error> begin_writing(const backup::file_head& head) {
+    if (auto why = why_exposed(head)) return why;
     // Another follower that started at the same time may have taken the other partitions. The first step changes nothing, and
     // fails unless this one has partition 0.
     if (auto failure = take_step({kv::standby_step::write, standby_.target, standby_.source})) return failure;

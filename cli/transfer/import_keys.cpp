@@ -250,6 +250,7 @@ class line_import {
     if (others_ != 0 && wanted_ == nullptr)
       summary += ", " + with_commas(others_) + (others_ == 1 ? " does not start with " : " do not start with ") +
                  escape_text(order_.prefix);
+    if (const auto& why = lines_.why_incomplete(); why && !done.has_stopped()) return {summary + ", but " + *why, false};
     if (!done.has_stopped()) return {summary, true};
     const auto go_on = done.go_on_line(lines_.number());
     auto why = lines_.place(go_on) + ": stopped";
@@ -279,7 +280,8 @@ class line_import {
     if (reading.has_key_per_field) command += " fields";
     if (reading.is_literal) command += " literal";
     for (const auto& field : reading.left_out) command += " without " + shell_quoted(field);
-    return command + (order_.is_only_absent ? " nx" : "") + (wanted_ != nullptr ? " exact" : "");
+    return command + (order_.is_only_absent ? " nx" : "") + (order_.is_anyway ? " anyway" : "") +
+           (wanted_ != nullptr ? " exact" : "");
   }
 
   // Whether the error concerns only this line, so that others may succeed.

@@ -32,6 +32,7 @@ class import_preview {
     for (const auto& remark : lines_.take_remarks()) tell(remark);
     auto summary = number_of(count_, "key") + " would be imported (format " + std::string(word_for(lines_.format())) + ")";
     if (left_out_ != 0) summary += ", and " + number_of(left_out_, "key") + " left out";
+    if (const auto& why = lines_.why_incomplete()) return {summary + ", but " + *why + "\nnothing was changed", false};
     return {summary + "; nothing was changed", true};
   }
 

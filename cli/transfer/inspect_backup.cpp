@@ -58,12 +58,15 @@ std::string summary_of(const backup::archive& found) {
 transfer_report show_keys(const backup::key_source& stored, const backup_command& order) {
   const auto keys = order.is_of_etcd ? backup::with_values(stored) : stored;
   std::uint64_t count = 0;
-  for (;;) {
+  // The last line gets the mark of an export, so each is written once the next key is known.
+  for (std::optional<kv::listed_key> held;;) {
     const auto key = keys();
     if (!key) return ended_by(key.error());
+    if (*key != nullptr && !(*key)->key.starts_with(order.prefix)) continue;
+    const auto mark = *key == nullptr ? std::optional(export_mark{order.prefix, count}) : std::nullopt;
+    if (held && !(std::cout << write_key_line(*held, mark))) return {"cannot write the output", false};
     if (*key == nullptr) break;
-    if (!(*key)->key.starts_with(order.prefix)) continue;
-    if (!(std::cout << write_key_line(**key))) return {"cannot write the output", false};
+    held = **key;
     ++count;
   }
   std::cout << std::flush;

@@ -56,7 +56,7 @@ std::optional<std::expected<key_line, line_mistake>> key_line_reader::next() {
     }
     if (auto why = why_cut_off()) return std::unexpected(line_mistake{0, std::move(*why)});
     if (state == line_state::none) {
-      remark_on_end();
+      judge_end();
       return std::nullopt;
     }
     if (!stripped(line_).empty()) ++filled_lines_;
@@ -87,12 +87,16 @@ std::optional<std::string> key_line_reader::why_cut_off() const {
   return text_.is_broken() ? std::optional(std::string("the file") + broken_utf16) : std::nullopt;
 }
 
-void key_line_reader::remark_on_end() {
+void key_line_reader::judge_end() {
+  if (filled_lines_ == 1 && !order_.reading.format)
+    if (auto remark = formats::remark_on_only_line(last_key_line_, order_.reading)) remarks_.push_back(std::move(*remark));
+  if (order_.is_anyway) return;
   if (filled_lines_ == 0)
-    remarks_.emplace_back("the input is empty");
-  else if (auto remark =
-               formats::remark_on_last_line(last_key_line_, filled_lines_ == 1 && !order_.reading.format, order_.reading))
-    remarks_.push_back(std::move(*remark));
+    why_incomplete_ = "the input is empty; if it is meant to be, add: anyway";
+  else if (formats::is_unfinished_export(last_key_line_, order_.reading))
+    why_incomplete_ =
+        "the lines are those of an export, but lack its closing mark, so the input may be cut off; if it is meant to have only "
+        "some keys, add: anyway";
 }
 
 std::optional<std::expected<key_line, line_mistake>> key_line_reader::begin_whole_file(line_state state) {

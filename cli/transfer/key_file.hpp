@@ -64,6 +64,9 @@ class key_line_reader {
   // Those on JSON lines are known only at the end.
   std::vector<std::string> take_remarks() { return std::exchange(whole_ ? whole_->remarks : remarks_, {}); }
 
+  // Says why the input may be incomplete, once next() has come to its end. The order may accept that.
+  const std::optional<std::string>& why_incomplete() const { return why_incomplete_; }
+
   // "line 7", or the number and the name of a key in a file that is read as a whole.
   std::string place(std::uint64_t number) const;
   // "line 7, column 3: CAUSE", for a mistake at the last returned key.
@@ -71,7 +74,7 @@ class key_line_reader {
 
  private:
   std::optional<std::string> why_cut_off() const;
-  void remark_on_end();
+  void judge_end();
   std::optional<std::expected<key_line, line_mistake>> begin_whole_file(line_state state);
   std::optional<formats::file_mistake> read_rest(std::string& text);
   std::optional<formats::file_mistake> check_names() const;
@@ -86,6 +89,7 @@ class key_line_reader {
   std::string last_key_line_;
   std::uint64_t filled_lines_ = 0;
   std::vector<std::string> remarks_;
+  std::optional<std::string> why_incomplete_;
   std::uint64_t number_ = 0;
   std::uint64_t bytes_read_ = 0;
   bool is_streamed_;    // the file is known to have JSON lines

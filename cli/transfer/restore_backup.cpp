@@ -114,10 +114,12 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     if (!order.is_confirmed) {
       if (const auto failure = print_lines(std::cout, *shown)) return after_writes(ended_by(*failure));
       std::cout << std::flush;
-      if (!order.confirm) return {summary + "; nothing was changed; write yes at the end of the command to restore them", true};
+      if (order.is_preview) return {summary + "; nothing was changed", true};
+      if (!order.confirm)
+        return {summary + "; nothing was changed; write yes at the end of the command to restore them", false};
       say(summary);
       if (!order.confirm(*question_about({shown, false, count != 0})))
-        return after_writes({shown->written_before.all() == 0 ? "nothing was changed" : "stopped", true});
+        return after_writes({shown->written_before.all() == 0 ? "nothing was changed" : "stopped", false});
     }
     const auto done = write_changes(connection, *shown);
     if (!done) return ended_by(done.error());
@@ -348,6 +350,8 @@ transfer_report run_restore(client::client& connection, const restore_command& o
   if (order.follows) return follow_backups(connection, order);
   const auto from = checked_backup::open(order.places, order.as_of);
   if (!from) return ended_by(from.error());
+  if (!order.is_insecure && !order.is_preview)
+    if (const auto why = shell::why_exposed(connection, from->last())) return ended_by(*why);
   if (from->is_rescue()) {
     const auto described = from->describe_rescue();
     if (!described) return ended_by(described.error());

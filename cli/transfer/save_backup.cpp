@@ -51,7 +51,6 @@ class saver {
   saver(client::client& connection, const backup_command& order) : connection_(connection), order_(order) {}
 
   transfer_report run() {
-    for (const auto& doubt : order_.doubts) say(doubt);
     const bool is_in_folder = is_folder(order_.place);
     if (order_.is_for_folder && !is_in_folder)
       return {escape_text(order_.place) +
@@ -66,7 +65,6 @@ class saver {
     if (!cluster) return ended_by(cluster.error());
     cluster->head.program = order_.program;
     if (order_.omits_nothing) cluster->head.omitted.clear();
-    has_logins_ = cluster->has_logins;
     if (!is_in_folder) return save_full(std::move(cluster->head), {}, order_.place);
     auto report = run_in_folder(std::move(cluster->head));
     if (!why_undeleted_) return report;
@@ -177,7 +175,7 @@ class saver {
   }
 
   std::optional<error> read_users(file_head& head) {
-    auto users = shell::read_users(connection_, head, has_logins_);
+    auto users = shell::read_users(connection_, head);
     if (!users) return users.error();
     users_ = std::move(*users);
     return std::nullopt;
@@ -390,7 +388,6 @@ class saver {
 
   client::client& connection_;
   const backup_command& order_;
-  bool has_logins_ = false;
   access::access_record users_;
   std::optional<error> why_undeleted_;  // outdated files remain
   std::string path_;                    // of the file that is being written

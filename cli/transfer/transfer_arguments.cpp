@@ -131,6 +131,8 @@ class import_reader {
     if (word == "under") return read_under();
     if (word == "preview") {
       order_.is_preview = true;
+    } else if (word == "anyway") {
+      order_.is_anyway = true;
     } else if (word == "nx") {
       order_.is_only_absent = true;
     } else if (word == "exact") {

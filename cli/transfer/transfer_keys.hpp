@@ -35,6 +35,7 @@ struct import_command {
   std::string under{};          // is put in front of each key, after `prefix` has selected it
   reading_options reading{};
   bool is_preview = false;  // nothing is written
+  bool is_anyway = false;   // the input may be empty, or a part of an export
   // Makes the cluster's keys equal to the file's, which must be a whole export: other keys are deleted. `is_confirmed`: without
   // asking.
   bool is_exact = false;

@@ -74,6 +74,12 @@ result<timestamp> client::read_clock_for(const std::optional<key_range>& keys) {
   });
 }
 
+void client::submit_clock_of(std::span<const std::string> keys, kv::durability space,
+                             std::function<void(result<timestamp>)> done) {
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
+  read_clocks_of(implementation_->channel(implementation_->choose_lane(), timeout_), keys, space, std::move(done));
+}
+
 // Each new attempt first locks the keys that earlier ones touched.
 result<kv::commit_response> client::run_transaction(const std::function<std::optional<error>(transaction&)>& body,
                                                     transaction_options options) {

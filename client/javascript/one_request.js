@@ -6,10 +6,9 @@
 
 import { bytesIn, fieldOf, numberOf, textIn, toBytes } from './answers.js';
 import { checkExact, checkText, isPlainObject, kindOf, refuseUnknown } from './arguments.js';
-import { ConditionFailed, InvalidArgument, RolledBack, ScriptError, ScriptThrown, resultOmitted } from './errors.js';
+import { ConditionFailed, InvalidArgument, RolledBack, ScriptThrown, resultOmitted } from './errors.js';
 import { sendOperations, untilNotAborted } from './keys.js';
 import { Operation } from './operations.js';
-import { showRemarks } from './remarks.js';
 
 /** @type {Record<string, boolean | undefined>} */
 const isWriteDone = { set: true, deleted: true, extended: true, 'not set': false };
@@ -45,12 +44,7 @@ export async function runScript(core, text, parameters, { timeout = core.timeout
   if (typeof text !== 'string') throw new InvalidArgument(`the script is of type ${kindOf(text)}; give a string`);
   const body = JSON.stringify({ script: checkText('the script', text), ...parameterFields(parameters ?? {}) });
   const expected = ['committed', 'rolled back', 'thrown'];
-  const running = untilNotAborted(core, { path: '/v1/script', body, expected, effect: 'write', signal }, timeout);
-  const { answer, bytes } = await running.catch(error => {
-    if (error instanceof ScriptError) showRemarks(error.answer);
-    throw error;
-  });
-  showRemarks(answer);
+  const { answer, bytes } = await untilNotAborted(core, { path: '/v1/script', body, expected, effect: 'write', signal }, timeout);
   if (answer.status === 'thrown')
     throw new ScriptThrown(`line ${answer.line}, column ${answer.column}: ${textIn(answer, 'message')}`, 'no', answer);
   const result = isWriteDone[answer.result_status] ?? resultIn(bytes);

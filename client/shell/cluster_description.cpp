@@ -42,6 +42,12 @@ result<std::uint64_t> read_formation_ms(client::client& connection, const std::s
   return std::is_sorted(oldest.begin(), oldest.end()) ? std::uint64_t{0} : unix_ms(oldest[1]);
 }
 
+bool has_logins(const client::cluster_overview& overview) {
+  return std::ranges::any_of(overview.members, [](const auto& member) {
+    return member.openness == messages::openness::secured || member.openness == messages::openness::also_plain;
+  });
+}
+
 // Returns the command that gives a cluster the saved rules. With `keeps_chosen`, only its default rules give way to them.
 routing::set_history rules_to_restore(const client::cluster_overview& cluster, const backup::file_head& saved,
                                       bool keeps_chosen) {
@@ -81,9 +87,7 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   // The next two requests need rights that the user may not have.
   const auto overview = inspect_patiently(connection);
   if (!overview && overview.error().code != errc::permission_denied) return overview.error();
-  found.has_logins = !overview || std::any_of(overview->members.begin(), overview->members.end(), [](const auto& member) {
-    return member.openness == messages::openness::secured || member.openness == messages::openness::also_plain;
-  });
+  head.is_secured = !overview || has_logins(*overview);
   if (overview) {
     head.cluster = overview->cluster_id;
     head.history = overview->history;
@@ -101,14 +105,27 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   return found;
 }
 
-result<access::access_record> read_users(client::client& connection, backup::file_head& head, bool has_logins) {
+result<access::access_record> read_users(client::client& connection, backup::file_head& head) {
   if (!head.prefix.empty()) return access::access_record{};
   auto users = connection.change_access(access::save_access{});
   // Users with the right to read all keys, but not users, make backups without users.
   if (!users && users.error().code != errc::permission_denied) return users.error();
   head.users_version = users ? users->record.version : 0;
-  head.lacks_users = !users && has_logins;
+  head.lacks_users = !users && head.is_secured;
   return users ? std::move(users->record) : access::access_record{};
+}
+
+std::optional<error> why_exposed(client::client& connection, const backup::file_head& saved) {
+  if (!saved.is_secured) return std::nullopt;
+  const auto overview = inspect_patiently(connection);
+  if (!overview) return overview.error().code == errc::permission_denied ? std::nullopt : std::optional(overview.error());
+  const auto is_open = [](const auto& member) {
+    return member.openness == messages::openness::open || member.openness == messages::openness::also_plain;
+  };
+  if (has_logins(*overview) && std::ranges::none_of(overview->members, is_open)) return std::nullopt;
+  return error{errc::invalid_argument,
+               "the backup is of a secured cluster, but this cluster serves everyone without a login, so nothing was restored; "
+               "secure it first, or accept that by adding: insecure"};
 }
 
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved) {
@@ -121,7 +138,10 @@ result<std::string> restore_settings(client::client& connection, const backup::f
   auto change = rules_to_restore(*overview, saved, true);
   auto& history = change.history;
   if (routing::changes_rules(change)) names.emplace_back("history");
-  if (!overview->history.age_ms_max) history.age_ms_max = saved.history.age_ms_max;
+  if (!overview->history.age_ms_max) {
+    history.age_ms_max = saved.history.age_ms_max;
+    history.may_give_way = saved.history.may_give_way;
+  }
   if (!overview->history.revisions_max) history.revisions_max = saved.history.revisions_max;
   if (history.age_ms_max) names.emplace_back("history-max-age");
   if (history.revisions_max) names.emplace_back("history-max-revisions");
@@ -140,7 +160,11 @@ std::optional<error> follow_settings(client::client& connection, const backup::f
   const auto overview = inspect_patiently(connection);
   if (!overview) return overview.error();
   auto change = rules_to_restore(*overview, saved, false);
-  if (saved.history.age_ms_max != overview->history.age_ms_max) change.history.age_ms_max = saved.history.age_ms_max;
+  if (saved.history.age_ms_max != overview->history.age_ms_max ||
+      saved.history.may_give_way != overview->history.may_give_way) {
+    change.history.age_ms_max = saved.history.age_ms_max;
+    change.history.may_give_way = saved.history.may_give_way;
+  }
   if (saved.history.revisions_max != overview->history.revisions_max)
     change.history.revisions_max = saved.history.revisions_max;
   if (change != routing::set_history{})

@@ -10,8 +10,7 @@
 namespace kahuna::shell {
 
 struct cluster_description {
-  backup::file_head head;   // without a moment; fields for which the user lacks the right are empty
-  bool has_logins = false;  // some node accepts logins, so the users matter
+  backup::file_head head;  // without a moment; fields for which the user lacks the right are empty
 };
 
 // Needs only the right to read the keys with this prefix. Waits for the answers.
@@ -19,12 +18,15 @@ result<cluster_description> describe_cluster(client::client& connection, const s
 
 // Returns the users and roles for a backup, and notes in its head whether it has them. It must be called after the moment is
 // chosen, so that the record has every revocation up to that moment.
-result<access::access_record> read_users(client::client& connection, backup::file_head& head, bool has_logins);
+result<access::access_record> read_users(client::client& connection, backup::file_head& head);
 
 // Returns the request that lets monitoring report when the last backup is too old.
 inline kv::mode_request note_of_backup(const backup::file_head& head) {
   return {.partition = partition_id{0}, .saved_until = head.as_of};
 }
+
+// Refuses to put the keys of a secured cluster into an open one.
+std::optional<error> why_exposed(client::client& connection, const backup::file_head& saved);
 
 // Gives the cluster the settings of a backup, except those that its operator has already made. Returns their names.
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved);

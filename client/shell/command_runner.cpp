@@ -95,27 +95,21 @@ routing::membership_command setting_of(const operator_command& command) {
 }
 
 // What has become of it, as the cluster says.
-change_answer changed(const operator_command& command, const client::cluster_overview& overview, const std::string& certs) {
+outcome changed(const operator_command& command, const client::cluster_overview& overview, const runner_context& context) {
+  if (context.members_changed) context.members_changed(overview);
   change_answer answer{change_answer::state::done, command.what == inspection::remove, command.node, command.by, {}};
   if (command.what == inspection::address) {
     answer.address = command.address;
     return answer;
   }
   const auto& coming = command.what == inspection::replace ? command.by : command.node;
-  std::string zone;
-  const client::member_overview* alive = nullptr;
-  for (const auto& member : overview.members) {
-    // A member that is being replaced is the last choice, because it will leave.
-    if (member.is_alive && (alive == nullptr || alive->name == command.node)) alive = &member;
-    if (command.what == inspection::replace && member.name == command.node && !member.zone.empty()) zone = member.zone;
-    if (command.what != inspection::remove && member.name == coming && member.state == routing::member_state::joining)
-      answer.what = change_answer::state::waits_for_node;
-  }
-  if (answer.what == change_answer::state::waits_for_node) {
-    answer.start_command = start_command(coming, command.address, alive != nullptr ? alive->address : "", certs, zone);
-    if (alive != nullptr && alive->common_options)
-      for (const auto& option : *alive->common_options)
-        for (const auto word : std::views::split(option, ' ')) answer.start_command += ' ' + shell_quoted(escape_text(std::string_view(word)));
+  const auto is_awaited = [&](const auto& member) { return member.name == coming && member.state == routing::member_state::joining; };
+  if (command.what != inspection::remove && std::ranges::any_of(overview.members, is_awaited)) {
+    answer.what = change_answer::state::waits_for_node;
+    const auto node = newcomer_in(overview, coming, command.address, command.what == inspection::replace ? command.node : "");
+    auto start = context.invite ? context.invite(node) : start_command(node, context.certs);
+    if (!start) return error{start.error().code, coming + " is added, but has no invitation: " + start.error().message + "; then repeat the command"};
+    answer.start_command = std::move(*start);
   }
   if (command.what == inspection::add) answer.note = note_on_addition(overview);
   if (command.what == inspection::remove) answer.note = note_on_few_replicas(overview);
@@ -124,7 +118,7 @@ change_answer changed(const operator_command& command, const client::cluster_ove
 
 settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview, const routing::history_setting& before = {}) {
   settings_answer answer{overview.history, true, overview.leaders, overview.replication_factor};
-  auto notes = command.removed_rule.empty() ? command.doubts : std::vector<std::string>();
+  std::vector<std::string> notes;
   if (command.replication_factor != 0) notes.push_back(note_on_few_replicas(overview));
   for (const auto& rule : command.history.rules) {
     notes.push_back(note_on_replacement(before, rule));
@@ -140,7 +134,7 @@ outcome remove_rule(client::client& connection, const operator_command& command)
   const auto before = connection.inspect_cluster();
   if (!before) return before.error();
   if (routing::find_rule(before->history.rules, command.removed_rule) == nullptr)
-    return error{errc::invalid_argument, "no rule has exactly this prefix; " + (command.doubts.empty() ? "cluster set lists the rules" : command.doubts.front())};
+    return error{errc::invalid_argument, "no rule has exactly this prefix; cluster set lists the rules"};
   const auto after = connection.change_members(routing::set_history{{}, {command.removed_rule}});
   return after ? outcome(settings_after(command, *after)) : outcome(after.error());
 }
@@ -213,7 +207,7 @@ void command_runner::start_list(kv::list_command what, client::transaction* open
                                .before = what.before, .is_reversed = what.is_reversed};
   if (open != nullptr && !(is_of_moment && what.is_scan)) {
     if (what.is_scan && open->is_open())
-      return done(error{errc::invalid_argument, "a transaction can't scan, because a scan is not a consistent read; use get by bucket instead"});
+      return done(error{errc::invalid_argument, "a transaction can't scan, because it cannot lock a prefix; use get by bucket instead"});
     return open->submit_list(what.prefix_or_bucket, options, listed);
   }
   if (what.content != kv::list_content::entries) return start_names(connection_, what, std::move(done), context_.meter);
@@ -259,7 +253,14 @@ void command_runner::start_statement(const kv::statement& statement, done_functi
           constexpr std::size_t at_once = 256;
           // One step of a transaction at a time.
           if (open != nullptr) return start_several([open](const kv::operation& op, auto told) { open->submit(step_of(op), std::move(told)); }, what, 1, done);
-          start_several([this](kv::operation op, auto told) { connection_.submit(std::move(op), std::move(told)); }, what, at_once, done, context_.meter);
+          const auto ask = [this](kv::operation op, auto told) { connection_.submit(std::move(op), std::move(told)); };
+          if (what.is_deletion || what.as_of != timestamp{} || what.space == kv::durability::ephemeral)
+            return start_several(ask, what, at_once, done, context_.meter);
+          connection_.submit_clock_of(what.keys, what.space, [ask, read = what, done, meter = context_.meter](const result<timestamp>& now) mutable {
+            if (!now) return done(now.error());
+            read.as_of = *now;
+            start_several(ask, read, at_once, done, meter);
+          });
         } else if constexpr (std::is_same_v<what_type, kv::history_command>) {
           if (open != nullptr) return done(not_in_transaction(statement.op_name));
           locks_.run_aside([this, what] { return read_history(connection_, what, context_.meter.get()); }, done);
@@ -346,8 +347,8 @@ void command_runner::start(const request& asked, done_function done) {
   };
   if (command.what == inspection::add || command.what == inspection::remove || command.what == inspection::replace ||
       command.what == inspection::address) {
-    return connection_.submit_change(change_of(command), tell, [command, certs = context_.certs, done = std::move(done)](result<client::cluster_overview> overview) {
-      done(overview ? outcome(changed(command, *overview, certs)) : outcome(overview.error()));
+    return connection_.submit_change(change_of(command), tell, [command, context = context_, done = std::move(done)](result<client::cluster_overview> overview) {
+      done(overview ? changed(command, *overview, context) : outcome(overview.error()));
     });
   }
   if (command.what == inspection::drain) {
@@ -367,9 +368,10 @@ void command_runner::start(const request& asked, done_function done) {
         done(overview ? outcome(settings_after(command, *overview, before)) : outcome(overview.error()));
       });
     };
-    if (command.history.rules.empty()) return change({});
-    // The former rule serves only a remark, so the change does not depend on this answer.
-    return connection_.submit_inspection(std::nullopt, [change](const result<client::cluster_overview>& before) {
+    if (command.history.rules.empty() && !command.history.may_give_way) return change({});
+    // The change does not depend on this answer, which needs a right of its own. A node of the previous release would drop a term.
+    return connection_.submit_inspection(std::nullopt, [change, done, wanted = command.history](const result<client::cluster_overview>& before) {
+      if (auto why = before ? routing::why_not_at_level(wanted, before->level) : std::nullopt) return done(std::move(*why));
       change(before ? before->history : routing::history_setting{});
     });
   }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/shell/lock_command.hpp"
+#include "client/shell/newcomer.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/watch_command.hpp"
@@ -23,6 +24,9 @@ struct runner_context {
   std::string certs{};                   // the folder of --certs; "": none
   std::function<bool()> is_connected{};  // whether any node is reached; empty: always
   std::shared_ptr<result_meter> meter{};  // counts the answer of a single command while it is built; nullptr: nothing does
+  // Writes the invitation of a new node, and returns the command that installs it. Empty: this program has no authority.
+  std::function<result<std::string>(const newcomer&)> invite{};
+  std::function<void(const client::cluster_overview&)> members_changed{};  // by a command of this program; may be empty
 };
 
 // Owned by whoever runs a shell's commands, one at a time. At its end it rolls an open transaction back, and waits for that.

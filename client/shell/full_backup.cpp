@@ -16,7 +16,7 @@ result<std::unique_ptr<full_backup>> full_backup::begin(client::client& connecti
   made->prefix_ = head.prefix;
   made->omitted_ = head.omitted;
   made->page_keys_ = page_keys;
-  made->own_ = connection.read_prefix(head.prefix, {.limit = page_keys, .as_of = as_of, .is_as_of_now = as_of == timestamp{}});
+  made->own_ = connection.read_prefix(head.prefix, {.limit = page_keys, .as_of = as_of});
   auto keys = made->next_keys();
   if (!keys) return keys.error();
   made->first_keys_ = std::move(*keys);

@@ -137,10 +137,7 @@ bool command_reply::is_no() const { return shell::is_no(given.what); }
 
 json::value command_reply::json() const { return json_of(given, id); }
 
-std::string command_reply::text() const {
-  const auto* script = std::get_if<script_answer>(&given.what);
-  return format_answer(given, {}) + (script != nullptr ? remark_lines(script->response) : "");
-}
+std::string command_reply::text() const { return format_answer(given, {}); }
 
 void submit_command(client::client& connection, std::string_view text, const single_command_options& options,
                     std::function<void(const command_reply&)> done) {

@@ -214,7 +214,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }}: whoever reaches {{ $labels.instance }} may read and change everything"
-          description: "Give it --certs, or leave out --also-plain once all clients have certificates; --insecure if it is meant"
+          description: "Leave out --also-plain once all clients have certificates"
 
       - alert: KahunaCertificateExpires
         expr: kahuna_certificate_expiry_timestamp_seconds - time() < 30 * 86400

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t verifier_bytes_max = 64;   // of each of its parts
 constexpr std::uint32_t verifier_cost_max = 20;  // 1 GiB of memory for each login
 constexpr std::size_t bytes_kept_free = 1024;    // so that commands that take rights away always fit
+// A node with a fast clock, or one that has not heard of a logout yet, may have renewed the token so much later.
+constexpr std::uint64_t renewal_slack_ms = 3'600'000;
 
 using refusal = std::optional<error>;
 
@@ -221,6 +223,22 @@ struct change {
     return std::nullopt;
   }
 
+  // A record that is half full keeps no list, so that a logout always fits.
+  refusal operator()(const log_out& what) {
+    const auto found = existing_user(what.name);
+    if (!found) return found.error();
+    auto& changed = **found;
+    auto& ended = changed.ended_logins;
+    if (std::ranges::contains(ended, what.login, &ended_login::number)) return std::nullopt;
+    for (auto& any : record.users)
+      std::erase_if(any.ended_logins, [&](const ended_login& one) { return one.until_ms < now_ms; });
+    ended.push_back({what.login, now_ms + token_time_ms + renewal_slack_ms});
+    const auto kept_max = encoded_bytes_bound(record) > record_bytes_max / 2 ? 0 : ended_logins_max;
+    for (; ended.size() > kept_max; ended.erase(ended.begin()))
+      changed.tokens_ended_until_ms = std::max(changed.tokens_ended_until_ms, ended.front().until_ms - renewal_slack_ms);
+    return std::nullopt;
+  }
+
   refusal operator()(const set_disabled& what) {
     if (what.name == administrator) {
       if (!what.is_disabled) return std::nullopt;
@@ -339,8 +357,10 @@ struct change {
       restored.login_since_ms = since_ms_of(known, restored.login).value_or(now_ms);
       // Sessions tell the two secrets apart by their times.
       if (restored.old_secret) restored.old_secret_since_ms = since_ms_of(known, restored.old_secret).value_or(now_ms + 1);
-      if (known != nullptr)
-        restored.certificates_since_ms = std::max(restored.certificates_since_ms, known->certificates_since_ms);
+      if (known == nullptr) continue;
+      restored.certificates_since_ms = std::max(restored.certificates_since_ms, known->certificates_since_ms);
+      restored.ended_logins = known->ended_logins;
+      restored.tokens_ended_until_ms = known->tokens_ended_until_ms;
     }
     if (const auto* known = find_user(current, administrator); known != nullptr && find_user(record, administrator) == nullptr)
       record.users.insert(place_of(record.users, administrator), *known);

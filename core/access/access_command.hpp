@@ -11,6 +11,7 @@
 
 #include "core/access/access_record.hpp"
 #include "core/base/fields.hpp"
+#include "core/base/format_level.hpp"
 
 namespace kahuna::access {
 
@@ -134,10 +135,20 @@ struct revoke_secret {
   KAHUNA_FIELDS(revoke_secret, name, is_old)
 };
 
+// Ends the tokens of one login at the http port. Users may do this for themselves.
+struct log_out {
+  static constexpr format_level level_min = 10;
+
+  std::string name;
+  std::uint64_t login = 0;  // its number
+
+  KAHUNA_FIELDS(log_out, name, login)
+};
+
 // The order is on the wire: append only.
 using access_command = std::variant<add_user, remove_user, set_login, set_disabled, revoke_certificates, add_role, remove_role,
                                     give_role, take_role, give_rights, take_rights, show_access, save_access, restore_access,
-                                    set_limits, add_secret, revoke_secret>;
+                                    set_limits, add_secret, revoke_secret, log_out>;
 
 inline bool only_reads(const access_command& command) {
   return std::holds_alternative<show_access>(command) || std::holds_alternative<save_access>(command);

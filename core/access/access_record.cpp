@@ -46,6 +46,8 @@ std::size_t user_bytes(const user& u) {
       2 * version_bytes + text_bytes(u.name) + number_bytes(u.roles.size()) + grant_bytes(u.grants) + 3 + 3 * time_bytes;
   bytes += version_bytes + number_bytes(u.limits.requests_per_second) + number_bytes(u.limits.bytes_per_second);
   for (const auto& name : u.roles) bytes += text_bytes(name);
+  bytes += version_bytes + number_bytes(u.ended_logins.size()) + time_bytes;
+  for (const auto& ended : u.ended_logins) bytes += version_bytes + number_bytes(ended.number) + time_bytes;
   return bytes + verifier_bytes(u.login) + verifier_bytes(u.old_secret) + number_bytes(u.old_secret_since_ms);
 }
 

@@ -65,6 +65,14 @@ struct rate_limits {
   KAHUNA_FIELDS(rate_limits, requests_per_second, bytes_per_second)
 };
 
+// A login at the http port whose tokens are refused.
+struct ended_login {
+  std::uint64_t number = 0;
+  std::uint64_t until_ms = 0;  // Unix time by which all its tokens have expired
+
+  KAHUNA_FIELDS(ended_login, number, until_ms)
+};
+
 struct user {
   std::string name;
   std::vector<std::string> roles{};  // sorted
@@ -77,7 +85,10 @@ struct user {
   rate_limits limits{};
   // The secret that is still valid besides `login`. Both have the same salt, because a challenge names only one.
   std::optional<verifier> old_secret{};
-  std::uint64_t old_secret_since_ms = 0;  // its former `login_since_ms`
+  std::uint64_t old_secret_since_ms = 0;    // its former `login_since_ms`
+  std::vector<ended_login> ended_logins{};  // oldest first
+  // Tokens that expire by this Unix time are refused too. It stands for the logins that no longer fit into the list.
+  std::uint64_t tokens_ended_until_ms = 0;
 
   // Whether a session goes on that has logged in with the password or secret of this time.
   bool has_login_of(std::uint64_t since_ms) const {
@@ -91,6 +102,7 @@ struct user {
     archive & name & roles & grants & login & is_disabled & certificates_since_ms & login_since_ms & lost_at_ms;
     if (class_version >= 1) archive & limits;
     if (class_version >= 2) archive & old_secret & old_secret_since_ms;
+    if (class_version >= 3) archive & ended_logins & tokens_ended_until_ms;
   }
 };
 
@@ -112,6 +124,8 @@ struct former_user {
 inline constexpr std::string_view administrator = "admin";  // always exists, with all rights, by certificate only
 inline constexpr std::size_t record_bytes_max = 1 << 20;
 inline constexpr std::size_t former_users_max = 4096;
+inline constexpr std::size_t ended_logins_max = 64;  // of one user
+inline constexpr std::uint64_t token_time_ms = std::uint64_t{12} * 3'600'000;
 
 // The administrator needs no entry in `users`; an entry for "admin" holds only `certificates_since_ms`.
 struct access_record {

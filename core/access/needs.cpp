@@ -151,6 +151,7 @@ needs needs_of(const access_command& command, std::string_view asker) {
                         [](const set_limits&) { return needs{administrating}; },
                         [&](const add_secret& own) { return own.name == asker ? needs{} : needs{administrating}; },
                         [&](const revoke_secret& own) { return own.name == asker ? needs{} : needs{administrating}; },
+                        [&](const log_out& own) { return own.name == asker ? needs{} : needs{administrating}; },
                     },
                     command);
 }

@@ -70,7 +70,7 @@ struct changes_request {
   bool with_state = false;     // for a key or lock with `after` 0: begins with its current state, as `present`
   bool with_previous = false;  // with the version that each change replaced
   bool latest = false;         // only the last of several changes of a key in one answer
-  // Also extensions (key_change::is_extension). Of a persistent key's extensions, only the last one.
+  // Also extensions (key_change::is_extension).
   bool with_extensions = false;
   // For a prefix of persistent keys: neither the changes nor the history of these keys count. The ranges rise, and do not
   // overlap.

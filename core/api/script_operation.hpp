@@ -22,7 +22,6 @@ inline constexpr std::uint64_t script_steps_max = 1'000'000;
 inline constexpr std::size_t script_memory_bytes_max = 16 << 20;
 inline constexpr std::size_t script_array_elements_max = 100'000;
 inline constexpr std::size_t script_result_bytes_max = 1 << 20;  // counted by bytes_of()
-inline constexpr std::size_t script_remarks_max = 8;
 
 struct script_parameter {
   std::string name{};  // without the @
@@ -34,8 +33,16 @@ struct script_parameter {
 struct script_step {
   shared_bytes text{};
   std::vector<script_parameter> parameters{};
+  bool is_of_original = false;  // it came by the original's protocol, so misleading forms are run
 
-  KAHUNA_FIELDS(script_step, text, parameters)
+  friend bool operator==(const script_step&, const script_step&) = default;
+
+  // Digests use class version 1, and must be the same in all releases.
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & text & parameters;
+    if (class_version >= 2) archive & is_of_original;
+  }
 };
 
 // SET with KEEPTTL: the key keeps its expiry and its session. It is evaluated where the script runs, and is never sent.
@@ -91,7 +98,7 @@ struct script_value {
 
 inline std::size_t bytes_of(const script_value& value) { return 8 + value.key.size() + value.text.size(); }
 
-// Names a misleading form, for which a strict script would have been refused or would have failed.
+// Answers before format level 10, which receipts keep, may have these.
 struct script_remark {
   std::string message{};
   std::uint32_t line = 0;
@@ -118,14 +125,13 @@ struct script_response {
   std::uint32_t line = 0;
   std::uint32_t column = 0;
 
-  std::vector<script_remark> remarks{};  // in the order of their places; the answer to a repeated request may lack them
-
   friend bool operator==(const script_response&, const script_response&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive & outcome & modified & status & result & is_result_omitted & message & line & column;
-    if (class_version >= 1) archive & remarks;
+    std::vector<script_remark> ignored;
+    if (class_version >= 1) archive & ignored;
   }
 };
 

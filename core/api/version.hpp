@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/shared_bytes.hpp"
 #include "core/api/key_operation.hpp"
@@ -33,12 +35,29 @@ struct version {
   }
 };
 
+// The expiry that a version has had from one set or extension until the next extension.
+struct former_expiry {
+  static constexpr format_level level_min = 10;
+
+  timestamp modified;
+  std::uint64_t expires_at_ms = 0;
+
+  KAHUNA_FIELDS(former_expiry, modified, expires_at_ms)
+};
+
 // Writes a version; one of the same key, revision and kind is replaced (that is how extending works).
 struct mutation {
   std::string key;
   kv::version version;
+  std::optional<former_expiry> replaced{};  // by an extension
 
-  KAHUNA_FIELDS(mutation, key, version)
+  friend bool operator==(const mutation&, const mutation&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& key& version;
+    if (class_version >= 1) archive& replaced;
+  }
 };
 
 }  // namespace kahuna::kv

@@ -14,7 +14,7 @@ using format_level = std::uint16_t;
 
 inline constexpr format_level format_level_first = 1;  // of commit 0294701
 inline constexpr format_level format_level_min = 9;    // of the previous release
-inline constexpr format_level format_level_max = 9;    // of this program
+inline constexpr format_level format_level_max = 10;   // of this program
 
 inline constexpr std::string_view previous_release = "0.4.0";
 

@@ -39,9 +39,10 @@ error no_memory_left() {
 
 bool is_no_memory_left(const error& refusal) { return refusal == no_memory_left(); }
 
-error disks_full(partition_id partition) {
+error disks_full(partition_id partition, std::string_view advice) {
   return {errc::read_only, std::string(disks_begin) + std::to_string(partition.value) +
-                               " are full, so that it takes no more data; delete keys, or give the nodes more room"};
+                               " are full, so that it takes no more data; " + std::string(advice) +
+                               (advice.empty() ? "" : ", ") + "delete keys, or give the nodes more room"};
 }
 
 // Released nodes recognize the refusal by its beginning.

@@ -22,7 +22,8 @@ error no_memory_left();
 bool is_no_memory_left(const error& refusal);
 
 // read_only: the partition takes no more data. An operator's read-only mode has the same code.
-error disks_full(partition_id partition);
+// `advice`: a further remedy, or "".
+error disks_full(partition_id partition, std::string_view advice = {});
 error disks_full_and_nodes_down(partition_id partition);
 bool are_disks_full(const error& refusal);
 

@@ -245,8 +245,11 @@ struct lease_request {
   bool keys = false;  // of time_to_live
   // Not etcd's. Not 0: if the lease may have more keys than this, the answer is abridged.
   std::uint64_t keys_max = 0;
+  // Not etcd's. The keys are asked for in order to revoke the lease, so the user needs the right to write them, not to read
+  // them.
+  bool is_for_revocation = false;
 
-  KAHUNA_PROTOBUF((1, id, "ID"), (2, keys), (1000, keys_max, ""))
+  KAHUNA_PROTOBUF((1, id, "ID"), (2, keys), (1000, keys_max, ""), (1001, is_for_revocation, ""))
 };
 
 struct lease_keep_alive_response {

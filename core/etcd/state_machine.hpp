@@ -82,7 +82,10 @@ class state_machine {
   // Answers the watches that the applied entries concern, and takes the next step of a sweep.
   void continue_after_applied(instant now);
   // Compacts history older than this; 0: never.
-  void limit_history(std::uint64_t age_ms_max) { history_age_ms_max_ = age_ms_max; }
+  void limit_history(std::uint64_t age_ms_max, bool is_promised) {
+    history_age_ms_max_ = age_ms_max;
+    is_history_promised_ = is_promised;
+  }
   // Ends leases and waits, and removes compacted versions; to be called a few times a second.
   void sweep(std::uint64_t now_ms, instant now);
   void forget(std::uint64_t origin);
@@ -278,6 +281,7 @@ class state_machine {
   count_memory counts_;
   kv::proposal_number sweep_under_way_ = 0;
   std::uint64_t history_age_ms_max_ = 0;
+  bool is_history_promised_ = false;
   bool are_leases_kept_ = false;  // while a backup is restored none ends
 
   bool is_to_wait_ = false;     // the present evaluation needs something that is under way

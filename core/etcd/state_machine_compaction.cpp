@@ -40,11 +40,11 @@ void state_machine::compact_to(const compaction& next, timestamp stamp) {
   put_record(std::string(floor_name), std::move(value), stamp);
 }
 
-// Compacts history that is older than operators keep it; if most disks are full, all that is older than an hour.
+// Compacts history that is older than operators keep it. If most disks are full, history that is not promised keeps an hour.
 void state_machine::move_floor(std::uint64_t now_ms) {
   auto age_ms_max = history_age_ms_max_;
-  if (host_.view().majority_disk >= routing::disk_room::full && (age_ms_max == 0 || age_ms_max > kv::history_sweep::hour_ms))
-    age_ms_max = kv::history_sweep::hour_ms;
+  const bool gives_way = !is_history_promised_ && host_.view().majority_disk >= routing::disk_room::full;
+  if (gives_way && (age_ms_max == 0 || age_ms_max > kv::history_sweep::hour_ms)) age_ms_max = kv::history_sweep::hour_ms;
   auto next = std::max<std::int64_t>(compacted_.revision, 1) + 1;
   if (age_ms_max == 0 || next > applied_revision_) return;
   const auto first = next;

@@ -36,6 +36,11 @@ bool is_same_endpoint(std::string_view a, std::string_view b);
 // Whether a host is an IP address.
 bool is_numeric(std::string_view host);
 
+// Appends the port 4870 to an address that has none.
+inline std::string with_usual_port(const std::string& address) {
+  return address.contains(':') && !address.ends_with(']') ? address : address + ":4870";
+}
+
 // 1 to 64 letters, digits, '-', '_' or '.'.
 bool is_node_name(std::string_view name);
 

@@ -3,7 +3,7 @@
 // A node that waits until a write fails is lost, and its neighbours too, because their disks fill up alike. So some space is
 // always kept:
 //
-//   enough │ tight: history may be given up │ full: no data is added │
+//   enough │ tight: history is counted, and in the lower half given up │ full: no data is added │
 //   out: the node ends while it still can
 //
 // The stores' sizes derive from the same figures, so that their last writes fit.
@@ -85,9 +85,9 @@ struct partition_room {
   disk_room majority = disk_room::enough;  // no majority has more room than this
   // The rules whose history gives way (history_pressure.hpp), by prefix, with their horizons (history_horizon.hpp).
   std::map<std::string, std::uint64_t> pressed{};
-  bool is_urgent = false;      // writes are refused, or about to be
-  bool is_short_here = false;  // this replica's own disk
-  bool misses_nodes = false;   // it would take data if no node were away
+  bool is_short_here = false;    // this replica's own disk
+  bool misses_nodes = false;     // it would take data if no node were away
+  std::string history_advice{};  // if it takes no data: the command that would release promised history
 
   friend bool operator==(const partition_room&, const partition_room&) = default;
 };

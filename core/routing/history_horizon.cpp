@@ -10,8 +10,9 @@ namespace kahuna::routing {
 namespace {
 
 // Space comes back a while after history was removed.
-constexpr std::chrono::seconds halving_pause{30};
-constexpr std::chrono::seconds urgent_halving_pause{5};
+constexpr std::chrono::seconds halving_pause{5};
+// A rule that is pressed again within this time goes on from its horizon.
+constexpr std::chrono::seconds horizon_remembered{30};
 // The pause is longer by the time that a compaction may need for what a partition has removed.
 constexpr std::uint64_t compacted_bytes_in_a_ms = 1'000;
 // A halving that removes at most this fraction of the rule's history needs no pause.
@@ -33,15 +34,15 @@ horizon_report sum_of_reports(const std::string& prefix, std::uint64_t kept_ms, 
 
 }  // namespace
 
-void history_horizons::step(const std::map<std::string, pressure>& pressed, const std::vector<horizon_report>& reports,
+void history_horizons::step(const std::map<std::string, std::size_t>& pressed, const std::vector<horizon_report>& reports,
                             instant now) {
   for (auto& [prefix, rule] : rules_)
     if (!pressed.contains(prefix) && !rule.released_at) rule = {.kept_ms = rule.kept_ms, .released_at = now};
   std::erase_if(rules_, [&](const auto& entry) {
     const auto& rule = entry.second;
-    return rule.released_at && (rule.kept_ms == 0 || now >= *rule.released_at + halving_pause);
+    return rule.released_at && (rule.kept_ms == 0 || now >= *rule.released_at + horizon_remembered);
   });
-  for (const auto& [prefix, need] : pressed) {
+  for (const auto& [prefix, partitions] : pressed) {
     auto& rule = rules_[prefix];
     if (rule.released_at) rule = {.kept_ms = rule.kept_ms, .was_released = true};
     const auto shorten_to = [&rule](std::uint64_t age_ms) {
@@ -59,9 +60,9 @@ void history_horizons::step(const std::map<std::string, pressure>& pressed, cons
     const auto swept_at = rule.swept_at.value_or(now);
     rule.swept_at = swept_at;
     const bool has_lost_little =
-        !rule.was_released && sum.measured >= need.partitions && sum.removed_bytes <= sum.history_bytes / little_divisor;
+        !rule.was_released && sum.measured >= partitions && sum.removed_bytes <= sum.history_bytes / little_divisor;
     const std::chrono::milliseconds compaction(sum.removed_bytes / sum.swept / compacted_bytes_in_a_ms);
-    if (!has_lost_little && now < swept_at + compaction + (need.is_urgent ? urgent_halving_pause : halving_pause)) continue;
+    if (!has_lost_little && now < swept_at + compaction + halving_pause) continue;
     const auto age_ms = rule.kept_ms != 0 ? rule.kept_ms : sum.oldest_age_ms;
     shorten_to(std::max(age_ms / 2, kept_ms_min));
   }

@@ -41,14 +41,9 @@ class history_horizons {
  public:
   static constexpr std::uint64_t kept_ms_min = 15'000;
 
-  struct pressure {
-    std::size_t partitions = 0;  // that are expected to report
-    bool is_urgent = false;
-  };
-
-  // `pressed` has all rules that give way in some partition, by prefix. `reports` are the newest ones of all nodes, this one
-  // included.
-  void step(const std::map<std::string, pressure>& pressed, const std::vector<horizon_report>& reports, instant now);
+  // `pressed` has all rules that give way in some partition, by prefix, with the number of those partitions. `reports` are the
+  // newest ones of all nodes, this one included.
+  void step(const std::map<std::string, std::size_t>& pressed, const std::vector<horizon_report>& reports, instant now);
 
   bool is_idle() const { return rules_.empty(); }
   // Returns 0 if the rule has no horizon.

@@ -6,6 +6,8 @@
 #include <string>
 #include <tuple>
 
+#include "core/routing/history_rules.hpp"
+
 namespace kahuna::routing {
 
 namespace {
@@ -23,11 +25,35 @@ history_worth worth_of(const std::string& prefix, const history_setting& setting
   return {limit(setting.age_ms_max.value_or(0)), limit(setting.revisions_max.value_or(0)), false};
 }
 
-// Returns nothing if all history together would not help.
+bool is_promised(const std::string& prefix, const history_setting& setting) {
+  const auto rule = longest_match(setting.rules, prefix);
+  return rule != setting.rules.end() ? !rule->may_give_way : setting.is_promised();
+}
+
+bool is_negligible(const history_usage& usage, const disk_shortage& disk) {
+  return usage.disk_bytes < disk.helpful_bytes / negligible_divisor;
+}
+
+// Names the promise that takes the most space on one of these nodes.
+std::string advice_on_promises(const std::vector<node_id>& voters, const std::map<node_id, disk_shortage>& shortages,
+                               const history_setting& setting) {
+  const history_usage* largest = nullptr;
+  for (const auto& [node, disk] : shortages)
+    for (const auto& usage : disk.history)
+      if (std::ranges::contains(voters, node) && is_promised(usage.prefix, setting) && !is_negligible(usage, disk) &&
+          (largest == nullptr || usage.disk_bytes > largest->disk_bytes))
+        largest = &usage;
+  if (largest == nullptr) return {};
+  const auto rule = longest_match(setting.rules, largest->prefix);
+  if (rule == setting.rules.end()) return "shorten the history of the keys without a rule with \"cluster set history-max-age\"";
+  return "shorten the rule of history for " + rule->prefix + " (" + terms_of(*rule) + ") with \"cluster set history\"";
+}
+
+// Returns nothing if all history that may give way would not help.
 std::vector<std::string> prefixes_to_press(const disk_shortage& disk, const history_setting& setting) {
   std::map<history_worth, std::vector<const history_usage*>> by_worth;
   for (const auto& usage : disk.history)
-    if (usage.disk_bytes >= disk.helpful_bytes / negligible_divisor)
+    if (!is_negligible(usage, disk) && !is_promised(usage.prefix, setting))
       by_worth[worth_of(usage.prefix, setting)].push_back(&usage);
   std::vector<std::string> prefixes;
   std::uint64_t freed_bytes = 0;
@@ -75,26 +101,25 @@ history_setting limits_in_force(history_setting said, const std::vector<history_
 
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
                    const history_setting& setting, const std::set<node_id>& lost) {
+  if (!room.takes_data) room.history_advice = advice_on_promises(held.voters, shortages, setting);
   for (const auto* voters : {&held.voters, &held.target}) {
     std::map<node_id, std::vector<std::string>> asked;  // of a disk that no history helps: nothing
     std::set<std::string> candidates;
     for (const auto node : *voters) {
       const auto disk = shortages.find(node);
-      if (disk == shortages.end() || disk->second.helpful_bytes == disk_shortage::still_counting) continue;
+      if (disk == shortages.end() || !disk->second.is_nearly_full) continue;
+      if (disk->second.helpful_bytes == disk_shortage::still_counting) continue;
       const auto& prefixes = asked[node] = prefixes_to_press(disk->second, setting);
       candidates.insert(prefixes.begin(), prefixes.end());
     }
-    const auto is_nearly_full = [&](node_id node) { return asked.contains(node) && shortages.at(node).is_nearly_full; };
     for (const auto& prefix : candidates) {
       const auto stays_short = [&](node_id node) {
         const auto disk = asked.find(node);
         return disk != asked.end() && (disk->second.empty() || std::ranges::count(disk->second, prefix) != 0);
       };
-      const auto stays_nearly_full = [&](node_id node) { return stays_short(node) && is_nearly_full(node); };
-      if (!needs_space(*voters, stays_short, {}) && !needs_space(*voters, stays_nearly_full, lost)) continue;
+      if (!needs_space(*voters, stays_short, lost)) continue;
       room.pressed.try_emplace(prefix);
       room.majority = std::max(room.majority, disk_room::tight);
-      room.is_urgent |= needs_space(*voters, is_nearly_full, lost);
     }
   }
 }

@@ -1,8 +1,8 @@
 // Decides which history a partition gives up for short disks. Pure.
 //
-// History goes only if the short disks would refuse writes once they are full (disk_room.hpp). A lost node may yet return, so
-// it counts only beside a disk that is nearly full. History goes only if it is enough to help, and the rule that keeps the
-// least gives way first. A rule stays if giving up shorter ones would leave only a minority of the disks short.
+// A limit that an operator has set is a promise, unless it says that it may give way. Other history goes only if nearly full
+// disks would refuse writes once they are full (disk_room.hpp), and only if it is enough to help. The rule that keeps the least
+// gives way first. A rule stays if giving up shorter ones would leave only a minority of the disks short.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +34,8 @@ void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>
 // Returns the setting with its missing limits taken from the nodes' options. Any node may lead, so the strictest option counts.
 history_setting limits_in_force(history_setting said, const std::vector<history_setting>& options);
 
-// Adds the pressed rules, without their horizons, to what room_of() has returned. `shortages` has the nodes whose disks are
-// short, and `setting` the limits in force.
+// Adds the pressed rules, without their horizons, and the advice to what room_of() has returned. `shortages` has the nodes
+// whose disks are short, and `setting` the limits in force.
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
                    const history_setting& setting, const std::set<node_id>& lost = {});
 

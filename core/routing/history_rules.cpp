@@ -15,7 +15,9 @@ namespace {
 constexpr unsigned persistent_databases = 16;
 std::string prefix_of_database(unsigned number) { return "redis" + std::to_string(number) + ':'; }
 
-history_rule default_rule_for(std::string prefix) { return {.prefix = std::move(prefix), .age_ms_max = 3'600'000}; }
+history_rule default_rule_for(std::string prefix) {
+  return {.prefix = std::move(prefix), .age_ms_max = 3'600'000, .may_give_way = true};
+}
 
 }  // namespace
 
@@ -29,6 +31,20 @@ std::vector<history_rule> default_rules() {
 
 bool is_default(const history_rule& rule) { return redis_database_of(rule.prefix) && rule == default_rule_for(rule.prefix); }
 
+bool history_rule::has_default_limits() const {
+  auto yielding = *this;
+  yielding.may_give_way = true;
+  return is_default(yielding);
+}
+
+std::optional<error> why_not_at_level(const history_setting& change, format_level level) {
+  const auto is_new = [](const history_rule& rule) { return rule.may_give_way != rule.has_default_limits(); };
+  if (level >= history_rule::giving_way_level_min || (!change.may_give_way && std::ranges::none_of(change.rules, is_new)))
+    return std::nullopt;
+  return error{errc::unavailable,
+               "the older release of some nodes cannot store whether history may give way; upgrade all nodes"};
+}
+
 std::optional<unsigned> redis_database_of(std::string_view prefix) {
   for (unsigned number = 0; number < persistent_databases; ++number)
     if (prefix == prefix_of_database(number)) return number;
@@ -39,7 +55,7 @@ history_setting with_internal_rules(history_setting said) {
   for (const auto prefix : internal_prefixes) {
     const auto place = std::ranges::find_if(said.rules, [&](const history_rule& rule) { return rule.prefix >= prefix; });
     if (place == said.rules.end() || place->prefix != prefix)
-      said.rules.insert(place, {.prefix = std::string(prefix), .age_ms_max = internal_history_ms});
+      said.rules.insert(place, {.prefix = std::string(prefix), .age_ms_max = internal_history_ms, .may_give_way = true});
   }
   return said;
 }
@@ -96,7 +112,7 @@ std::string format_exact_time(std::uint64_t ms) {
 }
 
 std::string terms_of(const history_rule& rule) {
-  return (rule.age_ms_max == 0 ? "forever" : format_exact_time(rule.age_ms_max)) +
+  return (rule.age_ms_max == 0 ? "forever" : format_exact_time(rule.age_ms_max)) + (rule.may_give_way ? " or less" : "") +
          (rule.revisions_max == 0 ? "" : " revisions " + std::to_string(rule.revisions_max)) +
          (rule.is_in_backups ? "" : " no backups");
 }

@@ -8,15 +8,19 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/errc.hpp"
 #include "core/base/range_set.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/membership_command.hpp"
 
 namespace kahuna::routing {
 
-// A new cluster keeps an hour of history for each persistent database of the Redis port. The rules are by rising prefix.
+// A new cluster keeps an hour of history, or less, for each persistent database of the Redis port. The rules are by rising
+// prefix.
 std::vector<history_rule> default_rules();
 bool is_default(const history_rule& rule);
+// Refuses a change that a cluster of this format level would store without its `may_give_way`.
+std::optional<error> why_not_at_level(const history_setting& change, format_level level);
 // Returns the number of the persistent Redis database that has exactly this prefix.
 std::optional<unsigned> redis_database_of(std::string_view prefix);
 
@@ -39,7 +43,7 @@ bool changes_rules(const membership_command& command);
 
 // "36h": in the largest unit that leaves nothing out, so that it can be given again.
 std::string format_exact_time(std::uint64_t ms);
-// "1h revisions 3 no backups", as in the command that sets the rule.
+// "1h or less revisions 3 no backups", as in the command that sets the rule.
 std::string terms_of(const history_rule& rule);
 
 }  // namespace kahuna::routing

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
+#include "core/base/format_level.hpp"
 
 namespace kahuna::routing {
 
@@ -22,8 +23,22 @@ struct history_rule {
   std::uint64_t revisions_max = 0;  // of a key; 0: all
   std::uint64_t age_ms_max = 0;     // 0: for ever
   bool is_in_backups = true;
+  bool may_give_way = false;  // to nearly full disks; otherwise the limits are a promise
 
-  KAHUNA_FIELDS(history_rule, prefix, revisions_max, age_ms_max, is_in_backups)
+  // Before this level, only the rules of a new cluster may give way.
+  static constexpr format_level giving_way_level_min = 10;
+  bool has_default_limits() const;
+
+  friend bool operator==(const history_rule&, const history_rule&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & prefix & revisions_max & age_ms_max & is_in_backups;
+    if (class_version >= 1)
+      archive & may_give_way;
+    else if constexpr (Archive::is_loading::value)
+      may_give_way = has_default_limits();
+  }
 };
 
 // The two limits apply to keys without a rule. If one is missing, each node's own option applies.
@@ -32,6 +47,12 @@ struct history_setting {
   std::optional<std::uint64_t> age_ms_max{};     // 0: for ever
   // By rising prefix. No prefix is empty, and none begins with the reserved prefix.
   std::vector<history_rule> rules{};
+  // Whether the history of keys without a rule may give way to nearly full disks. Missing: it may unless it has a limit. It
+  // is set together with `age_ms_max`.
+  std::optional<bool> may_give_way{};
+
+  // Requires that the limits are those in force.
+  bool is_promised() const { return !may_give_way.value_or(revisions_max.value_or(0) == 0 && age_ms_max.value_or(0) == 0); }
 
   friend bool operator==(const history_setting&, const history_setting&) = default;
 
@@ -39,6 +60,7 @@ struct history_setting {
   void serialize(Archive& archive, unsigned class_version) {
     archive & revisions_max & age_ms_max;
     if (class_version >= 1) archive & rules;
+    if (class_version >= 2) archive & may_give_way;
   }
 };
 

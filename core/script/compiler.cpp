@@ -11,7 +11,7 @@
 #include "core/base/text/ascii.hpp"
 #include "core/base/text/formatted.hpp"
 #include "core/base/text/nearest_word.hpp"
-#include "core/base/text/plain_expiry.hpp"
+#include "core/base/text/units.hpp"
 #include "core/base/text/utf8.hpp"
 #include "core/script/conversions.hpp"
 #include "core/script/functions.hpp"
@@ -114,6 +114,7 @@ program compile(const kv::script_step& step, doubts& noted) {
 
 compiler::compiler(const kv::script_step& step, doubts& noted)
     : step_(step), doubts_(noted), lexer_(step.text.view()), symbols_(step, lexer_) {
+  doubts_.is_strict = !step.is_of_original;
   if (const auto* repeated = symbols_.repeated_parameter())
     fail("the parameter " + script::quoted(repeated->name) + " is given twice; give it once");
   // Enough for most scripts.
@@ -377,12 +378,13 @@ void compiler::check_bare_keys() {
 void compiler::check_expiry(token first) {
   const auto& last = program_.instructions.back();
   if (first.kind != token_kind::integer || last.code != opcode::push || last.offset != first.offset) return;
-  const std::string written(lexer_.spelling_of(first));
-  auto doubt = doubt_about_expiry(written);
-  const bool is_short = written.size() < 4 && written != "0" && written.find_first_not_of("0123456789") == std::string::npos;
-  if (is_short && doubts_.is_strict)
-    doubt = "the expiry " + written + " has no unit; write " + written + "s or " + written + "ms";
-  if (!doubt.empty()) doubts_.note(std::move(doubt), first.offset);
+  check_unit("expiry", first);
+}
+
+void compiler::check_unit(std::string_view what, token time) {
+  const std::string written(lexer_.spelling_of(time));
+  if (const auto why = why_unit_is_needed(written))
+    doubts_.note("the " + std::string(what) + ' ' + written + ' ' + *why, time.offset);
 }
 
 void compiler::begin_statement(opcode code, token word, std::uint32_t name) {
@@ -437,6 +439,7 @@ void compiler::read_option(token name, token given) {
   if ((transaction_options_ >> index & 1) != 0) fail_at(name, std::string(option) + " is given twice; give it once");
   transaction_options_ |= 1U << index;
 
+  if (option == "timeout") check_unit("timeout", given);
   if (option == "timeout") number_option(name, given, kv::transaction_timeout_ms_max);  // names_in() passes it on
   if (option == "snapshot")
     program_.snapshot = kv::moment_of(number_option(name, given, std::numeric_limits<std::int64_t>::max()));

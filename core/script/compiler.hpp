@@ -69,6 +69,7 @@ class compiler {
   void emit_option(opcode code, token option);
   // `first` begins the expression that has just ended.
   void check_expiry(token first);
+  void check_unit(std::string_view what, token time);
   [[noreturn]] void refuse_scan(token word) const;
 
   void begin_transaction() { commits_at_end_ = false; }

@@ -201,7 +201,7 @@ shared_bytes bytes_for(meter& counted, std::string_view user, const value& given
 void check_text(doubts& noted, std::string_view user, const value& given) {
   if (!given.is(script_type::null)) return;
   const auto* source = given.source();
-  noted.note(std::string(user) + (noted.is_strict ? " would take" : " takes") + " null for the empty text" +
+  noted.note(std::string(user) + " would take null for the empty text" +
              (source != nullptr ? ", since the key " + script::quoted(source->item.key) + " is absent" : "") +
              "; compare the value with null first");
 }

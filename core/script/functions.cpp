@@ -69,9 +69,6 @@ call_result to_bool(const call& c) {
   };
   if (is("true") || (c.noted.is_strict && text == "1")) return value::boolean(true);
   if (c.noted.is_strict && !is("false") && text != "0") refuse(c.name, "true, false, 1 or 0", given);
-  if (!is("false") && text != "0" && !text.empty())
-    c.noted.note(std::string(c.name) + " takes " + described(given) +
-                 " for false; pass true, or begin the script with STRICT and pass 1");
   return value::boolean(false);
 }
 

@@ -63,12 +63,6 @@ std::string shortened(std::string_view text) {
   return std::string(text.substr(0, size)) + "...";
 }
 
-kv::script_remark remark_at(std::string_view text, std::uint32_t offset, std::string message) {
-  const auto before = text.substr(0, offset);
-  return {std::move(message), static_cast<std::uint32_t>(1 + std::ranges::count(before, '\n')),
-          static_cast<std::uint32_t>(before.size() - (before.rfind('\n') + 1) + 1)};
-}
-
 }  // namespace
 
 struct machine::state {
@@ -341,8 +335,11 @@ void machine::state::export_next() {
 }
 
 void machine::state::end_with(kv::script_outcome outcome, std::string message, std::uint32_t place) {
-  auto said = remark_at(text.view(), place, std::move(message));
-  response = {.outcome = outcome, .message = std::move(said.message), .line = said.line, .column = said.column};
+  const auto before = text.view().substr(0, place);
+  response = {.outcome = outcome,
+              .message = std::move(message),
+              .line = static_cast<std::uint32_t>(1 + std::ranges::count(before, '\n')),
+              .column = static_cast<std::uint32_t>(before.size() - (before.rfind('\n') + 1) + 1)};
   release_values();
   exporting.reset();
   last = {};
@@ -392,9 +389,6 @@ bool machine::has_ended() const { return state_->has_ended; }
 
 kv::script_response machine::take_response() {
   KAHUNA_CHECK(state_->has_ended);
-  for (auto& [offset, message] : std::exchange(state_->noted.remarks, {}))
-    if (state_->response.outcome != kv::script_outcome::invalid)
-      state_->response.remarks.push_back(remark_at(state_->text.view(), offset, std::move(message)));
   return std::move(state_->response);
 }
 

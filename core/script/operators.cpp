@@ -45,13 +45,10 @@ value calculate_floats(std::string_view sign, const value& a, const value& b) {
   return result;
 }
 
-// EXISTS answers an absent key with false in a strict script, and with null in any other.
+// EXISTS answers an absent key with false, but in the original's scripts with null.
 void check_comparison(doubts& noted, const value& one, const value& other) {
   if (one.source() == nullptr || !one.source()->is_of_exists) return;
-  if (noted.is_strict && other.is(script_type::null))
-    fail("EXISTS gives true or false in a strict script; compare it with false");
-  if (one.is(script_type::null) && other.is(script_type::boolean) && !other.as_boolean())
-    noted.note("EXISTS gives null for an absent key, which does not equal false; begin the script with STRICT to get false");
+  if (other.is(script_type::null)) noted.note("EXISTS gives true or false; compare it with false");
 }
 
 bool is_number(const value& given) { return given.is(script_type::integer) || given.is(script_type::floating); }

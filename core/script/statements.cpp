@@ -57,7 +57,8 @@ std::int64_t statements::expiry_for(std::string_view user, const value& given) {
   const auto with_unit = may_have_unit ? parse_duration_ms(given.as_string()) : std::nullopt;
   const auto ms = with_unit ? *with_unit : integer_for(meter_, user, given);
   const auto now_ms = static_cast<std::int64_t>(unix_ms(clock_));
-  if (ms > now_ms - now_ms / 4 && ms < now_ms + now_ms / 4)
+  // A string is a parameter, whose number a program has computed.
+  if (!given.is(script_type::string) && ms > now_ms - now_ms / 4 && ms < now_ms + now_ms / 4)
     doubts_.note(std::string(user) + " takes a time from now, but " + std::to_string(ms) +
                  " looks like a Unix time; subtract current_time() from it");
   return ms;

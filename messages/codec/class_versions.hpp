@@ -32,7 +32,8 @@ struct write_result;
 BOOST_CLASS_VERSION(kahuna::raft::configuration, 1)
 BOOST_CLASS_VERSION(kahuna::routing::member, 1)
 BOOST_CLASS_VERSION(kahuna::routing::leader_setting, 1)
-BOOST_CLASS_VERSION(kahuna::routing::history_setting, 1)
+BOOST_CLASS_VERSION(kahuna::routing::history_rule, 1)
+BOOST_CLASS_VERSION(kahuna::routing::history_setting, 2)
 BOOST_CLASS_VERSION(kahuna::routing::set_history, 1)
 BOOST_CLASS_VERSION(kahuna::routing::partition_map, 6)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
@@ -48,6 +49,7 @@ BOOST_CLASS_VERSION(kahuna::kv::extend_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::write_result, 2)
 BOOST_CLASS_VERSION(kahuna::kv::write_batch, 3)
 BOOST_CLASS_VERSION(kahuna::kv::version, 1)
+BOOST_CLASS_VERSION(kahuna::kv::mutation, 1)
 BOOST_CLASS_VERSION(kahuna::kv::listed_key, 2)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
@@ -62,19 +64,30 @@ BOOST_CLASS_VERSION(kahuna::kv::transaction_record, 1)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 3)
 BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 3)
+BOOST_CLASS_VERSION(kahuna::kv::script_step, 2)
 BOOST_CLASS_VERSION(kahuna::kv::script_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::participant_read, 2)
 BOOST_CLASS_VERSION(kahuna::kv::read_answer, 2)
 BOOST_CLASS_VERSION(kahuna::kv::etcd_watch_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
-BOOST_CLASS_VERSION(kahuna::access::user, 2)
+BOOST_CLASS_VERSION(kahuna::access::user, 3)
 
 namespace kahuna::messages {
 
 // The first form is written only in a directory's `identity`, which programs of all releases must be able to read.
 template <>
 inline constexpr std::array<growth, 2> growths_of<routing::partition_map>{{{format_level_first, 1}, {9, 6}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<routing::history_rule>{{{9, 0}, {10, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<routing::history_setting>{{{9, 1}, {10, 2}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::mutation>{{{9, 0}, {10, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::script_step>{{{9, 0}, {10, 2}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<access::user>{{{9, 2}, {10, 3}}};
 
 namespace detail {
 

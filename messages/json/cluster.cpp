@@ -73,6 +73,7 @@ void put_history_rules(value& object, const std::vector<routing::history_rule>& 
     row["max_age_ms"] = rule.age_ms_max;
     row["max_revisions"] = rule.revisions_max;
     row["backups"] = rule.is_in_backups;
+    row["or_less"] = rule.may_give_way;
     object["history_rules"].push_back(std::move(row));
   }
 }

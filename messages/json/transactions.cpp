@@ -91,8 +91,6 @@ void put_answer(value& object, const kv::script_response& r) {
     object["line"] = r.line;
     object["column"] = r.column;
   }
-  for (const auto& remark : r.remarks)
-    object["remarks"].push_back({{"message", remark.message}, {"line", remark.line}, {"column", remark.column}});
 }
 
 value result_of(const kv::step_operation& asked, const kv::step_answer& answer) {

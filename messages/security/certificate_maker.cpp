@@ -1,17 +1,12 @@
 #include "messages/security/certificate_maker.hpp"
 
-#include <fcntl.h>
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -19,9 +14,9 @@
 #include "core/access/access_record.hpp"
 #include "core/base/text/hex.hpp"
 #include "core/routing/addressing.hpp"
-#include "messages/os/owned_descriptor.hpp"
 #include "messages/security/openssl_handles.hpp"
 #include "messages/security/pem_files.hpp"
+#include "messages/security/private_files.hpp"
 #include "messages/security/scram.hpp"
 
 namespace kahuna::security {
@@ -33,8 +28,6 @@ using std::chrono::system_clock;
 
 constexpr const char* authority_folder = "ca";
 constexpr std::size_t common_name_max = 64;  // RFC 5280, appendix A: ub-common-name
-constexpr mode_t secret_mode = 0600;
-constexpr mode_t public_mode = 0644;
 
 struct signer {
   certificate_handle certificate;
@@ -133,30 +126,17 @@ result<signer> make_signed(const certificate_command& order, const signer& autho
 
 // --- files --------------------------------------------------------------------------------------------------------
 
-// Writes the whole file or nothing, even in a crash.
-std::optional<error> write_file(const std::string& path, BIO* from, mode_t mode) {
+std::string_view bytes_in(BIO* text) {
   char* bytes = nullptr;
-  const auto size = static_cast<std::size_t>(BIO_get_mem_data(from, &bytes));
-  const auto unfinished = path + ".new";
-  const auto failed = [&] {
-    auto why = wrong(path + ": can't be written: " + std::strerror(errno));
-    ::unlink(unfinished.c_str());
-    return why;
-  };
-  ::unlink(unfinished.c_str());  // left by an interrupted run
-  const owned_descriptor descriptor(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
-  if (descriptor < 0) return failed();
-  const bool is_written = ::fchmod(descriptor, mode) == 0 && ::write(descriptor, bytes, size) == static_cast<ssize_t>(size) &&
-                          ::fsync(descriptor) == 0;
-  if (!is_written || std::rename(unfinished.c_str(), path.c_str()) != 0) return failed();
-  return std::nullopt;
+  const auto size = static_cast<std::size_t>(BIO_get_mem_data(text, &bytes));
+  return {bytes, size};
 }
 
 std::optional<error> write_key(const std::string& path, EVP_PKEY* key) {
   const bio_handle text(BIO_new(BIO_s_secmem()));
   if (text == nullptr || PEM_write_bio_PrivateKey(text.get(), key, nullptr, nullptr, 0, nullptr, nullptr) != 1)
     return error{errc::internal, path + ": OpenSSL can't write this key"};
-  return write_file(path, text.get(), secret_mode);
+  return write_file(path, bytes_in(text.get()), secret_mode);
 }
 
 std::optional<error> write_certificates(const std::string& path, const std::vector<X509*>& certificates) {
@@ -164,14 +144,7 @@ std::optional<error> write_certificates(const std::string& path, const std::vect
   for (auto* certificate : certificates)
     if (text == nullptr || PEM_write_bio_X509(text.get(), certificate) != 1)
       return error{errc::internal, path + ": OpenSSL can't write this certificate"};
-  return write_file(path, text.get(), public_mode);
-}
-
-std::optional<error> make_folder(const std::string& path) {
-  std::error_code failure;
-  if (fs::is_directory(path, failure)) return std::nullopt;
-  if (::mkdir(path.c_str(), 0700) != 0) return wrong(path + ": can't be made: " + std::strerror(errno));
-  return std::nullopt;
+  return write_file(path, bytes_in(text.get()), public_mode);
 }
 
 result<signer> open_authority(const std::string& folder) {
@@ -218,6 +191,42 @@ std::optional<error> check_order(const std::string& folder, const certificate_co
   return std::nullopt;
 }
 
+std::set<std::string> hosts_of(const X509& certificate) {
+  std::set<std::string> hosts;
+  const names_handle names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int kind = 0;
+    const auto* name = static_cast<ASN1_STRING*>(GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &kind));
+    if (kind != GEN_DNS && kind != GEN_IPADD) continue;
+    const auto* bytes = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name));
+    const auto size = static_cast<std::size_t>(ASN1_STRING_length(name));
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    if (kind == GEN_DNS)
+      hosts.emplace(bytes, size);
+    else if ((size == 4 || size == 16) &&
+             ::inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, text.data(), text.size()) != nullptr)
+      hosts.emplace(text.data());
+  }
+  return hosts;
+}
+
+// Returns the hosts that the certificates of all nodes in the folder have, if there are several.
+std::set<std::string> hosts_shared_in(const std::string& folder) {
+  std::set<std::string> shared;
+  std::size_t nodes = 0;
+  std::error_code failure;
+  for (const auto& entry : fs::directory_iterator(folder, failure)) {
+    const auto there = read_certificates(entry.path() / "tls.crt");
+    const auto* certificate = there ? sk_X509_value(there->get(), 0) : nullptr;
+    const auto owner = certificate != nullptr ? identity_of(*certificate) : error{};
+    if (!owner || owner->kind != owner_kind::node) continue;
+    const auto hosts = hosts_of(*certificate);
+    if (nodes++ == 0) shared = hosts;
+    std::erase_if(shared, [&](const std::string& host) { return !hosts.contains(host); });
+  }
+  return nodes > 1 ? shared : std::set<std::string>();
+}
+
 }  // namespace
 
 result<certificates_made> make_certificates(const std::string& folder, const std::vector<certificate_command>& orders,
@@ -249,11 +258,15 @@ result<certificates_made> make_certificates(const std::string& folder, const std
   std::vector<X509*> believed{authority->certificate.get()};
   for (int i = 0; i < sk_X509_num(authority->also_believed.get()); ++i)
     believed.push_back(sk_X509_value(authority->also_believed.get(), i));
-  for (const auto& order : orders) {
+  const auto shared_hosts = hosts_shared_in(folder);
+  for (auto order : orders) {
     made_certificate one{folder + "/" + order.owner.name,
                          system_clock::now() + (order.owner.kind == owner_kind::node ? good_for.node : good_for.user), false};
     one.expires_at = std::min(one.expires_at, time_of(X509_get0_notAfter(authority->certificate.get())));
     one.is_renewal = fs::exists(one.folder + "/tls.crt", failure);
+    if (order.owner.kind == owner_kind::node && (!one.is_renewal || order.is_for_newcomer))
+      for (const auto& host : shared_hosts)
+        if (!std::ranges::contains(order.hosts, host)) order.hosts.push_back(one.shared_hosts.emplace_back(host));
     certificates_handle before;
     if (one.is_renewal) {
       auto there = read_certificates(one.folder + "/tls.crt");

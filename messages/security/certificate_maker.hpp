@@ -19,6 +19,7 @@ struct certificate_command {
   identity owner;
   // Addresses and names of a node's http port. Empty: a renewal keeps the previous ones.
   std::vector<std::string> hosts{};
+  bool is_for_newcomer = false;  // the node is new, even if a former one has had its name
 };
 
 // How long new certificates are valid, from now on.
@@ -32,6 +33,7 @@ struct made_certificate {
   std::string folder;
   std::chrono::system_clock::time_point expires_at;
   bool is_renewal = false;
+  std::vector<std::string> shared_hosts{};  // that a new node has got because all other nodes have them
 };
 
 struct certificates_made {

@@ -6,39 +6,23 @@ namespace kahuna::node {
 
 namespace {
 
-constexpr std::chrono::hours open_warning_interval{1};
 constexpr std::chrono::seconds certificates_look_interval{10};
 constexpr std::chrono::hours expiry_warned_before{24 * 30};
 constexpr std::chrono::hours expiry_warning_interval{24};
 
 }  // namespace
 
-void security_monitor::begin(event_log& events, std::shared_ptr<security::certificate_files> certificates, openness how,
-                             std::string listening, clock::time_point now) {
+void security_monitor::begin(event_log& events, std::shared_ptr<security::certificate_files> certificates,
+                             bool is_plain_allowed, const std::string& listening) {
   events_ = &events;
   certificates_ = std::move(certificates);
-  how_ = how;
-  listening_ = std::move(listening);
-  warn_of_openness(now);
-  if (certificates_ == nullptr) return;
-  if (how_.is_plain_allowed)
+  if (certificates_ != nullptr && is_plain_allowed)
     events_->write(
         severity::warn, "also open without TLS",
-        {{"listen", listening_},
+        {{"listen", listening},
          {"reason",
           "anyone who reaches this port without TLS may do everything; remove --also-plain once all nodes and clients "
           "have certificates"}});
-}
-
-void security_monitor::warn_of_openness(clock::time_point now) {
-  if (certificates_ != nullptr || how_.is_for_this_machine || how_.is_meant) return;
-  if (warned_at_ && now - *warned_at_ < open_warning_interval) return;
-  warned_at_ = now;
-  events_->write(
-      severity::warn, "open to everybody",
-      {{"listen", listening_},
-       {"reason",
-        "anyone who reaches this port may read and change everything; give --certs, or --insecure if that is intended"}});
 }
 
 std::string security_monitor::trouble_of_certificates(clock::time_point now) {
@@ -70,7 +54,6 @@ std::string security_monitor::trouble_of_expiry(clock::time_point now) {
 }
 
 std::optional<std::string> security_monitor::look(clock::time_point now) {
-  warn_of_openness(now);
   if (certificates_ == nullptr || (looked_at_ && now - *looked_at_ < certificates_look_interval)) return std::nullopt;
   looked_at_ = now;
   auto trouble = trouble_of_certificates(now);

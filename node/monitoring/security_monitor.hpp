@@ -1,5 +1,5 @@
-// Warns operators about a node's security while it runs: the node is open to others, or its certificates were renewed, could
-// not be renewed, or expire soon.
+// Warns operators about a node's security while it runs: connections without TLS are allowed, or its certificates were
+// renewed, could not be renewed, or expire soon.
 #pragma once
 
 #include <atomic>
@@ -17,15 +17,9 @@ class security_monitor {
  public:
   using clock = std::chrono::steady_clock;
 
-  struct openness {
-    bool is_for_this_machine = true;  // listens only on loopback
-    bool is_meant = false;            // --insecure
-    bool is_plain_allowed = false;    // --also-plain
-  };
-
-  // `certificates` may be nullptr. Logs at once which access is open.
-  void begin(event_log& events, std::shared_ptr<security::certificate_files> certificates, openness how, std::string listening,
-             clock::time_point now = clock::now());
+  // `certificates` may be nullptr. Logs at once if connections without TLS are allowed beside them.
+  void begin(event_log& events, std::shared_ptr<security::certificate_files> certificates, bool is_plain_allowed,
+             const std::string& listening);
 
   // Call it about every second. Returns the problem with the certificates for `status` when it changes; empty: it is solved.
   std::optional<std::string> look(clock::time_point now = clock::now());
@@ -34,15 +28,11 @@ class security_monitor {
   bool is_renewal_refused() const { return is_renewal_refused_; }
 
  private:
-  void warn_of_openness(clock::time_point now);
   std::string trouble_of_certificates(clock::time_point now);
   std::string trouble_of_expiry(clock::time_point now);
 
   event_log* events_ = nullptr;
   std::shared_ptr<security::certificate_files> certificates_;
-  openness how_;
-  std::string listening_;
-  std::optional<clock::time_point> warned_at_;
   std::optional<clock::time_point> looked_at_;
   std::optional<clock::time_point> expiry_noted_at_;
   std::string unread_;  // why changed files are refused

@@ -84,8 +84,11 @@ bool take_log(const json::element_list& row, log_end& log) {
 bool take_rule(const json::element_list& row, routing::history_rule& rule) {
   rule.prefix = row.bytes_of("prefix").value_or("");
   rule.is_in_backups = is_true(row, "backups");
-  return !rule.prefix.empty() && take_number(row, "max_age_ms", rule.age_ms_max) &&
-         take_number(row, "max_revisions", rule.revisions_max);
+  const bool is_whole = !rule.prefix.empty() && take_number(row, "max_age_ms", rule.age_ms_max) &&
+                        take_number(row, "max_revisions", rule.revisions_max);
+  // Files from before format level 10 lack the field.
+  rule.may_give_way = row.find("or_less") != nullptr ? is_true(row, "or_less") : rule.has_default_limits();
+  return is_whole;
 }
 
 bool take_ranges(const json::element_list& fields, std::string_view name, range_set& ranges) {
@@ -125,6 +128,8 @@ json::value fields_of(const file_head& head) {
   if (head.restored_from != timestamp{}) line["restored_from"] = std::to_string(head.restored_from.value);
   if (head.users_version != 0) line["users_version"] = head.users_version;
   if (head.lacks_users) line["lacks_users"] = true;
+  if (head.is_secured) line["secured"] = true;
+  if (head.history.may_give_way) line["history_or_less"] = *head.history.may_give_way;
   if (head.history.age_ms_max) line["history_max_age_ms"] = *head.history.age_ms_max;
   if (head.history.revisions_max) line["history_max_revisions"] = *head.history.revisions_max;
   json::put_history_rules(line, head.history.rules);
@@ -180,6 +185,9 @@ result<file_head> head_of(std::string_view text) {
   head.prefix = fields->bytes_of("prefix").value_or("");
   head.is_read_only = is_true(*fields, "read_only");
   head.lacks_users = is_true(*fields, "lacks_users");
+  // Before format level 10, only the users tell that a cluster was secured.
+  head.is_secured = is_true(*fields, "secured") || head.lacks_users || head.users_version != 0;
+  if (fields->find("history_or_less") != nullptr) head.history.may_give_way = is_true(*fields, "history_or_less");
   const auto* leaders = std::find(leader_words.begin(), leader_words.end(), text_or_empty(*fields, "leaders"));
   if (leaders != leader_words.end()) head.leaders = static_cast<routing::leader_choice>(leaders - leader_words.begin());
   return head;

@@ -87,6 +87,7 @@ struct file_head {
   timestamp restored_from{};        // the moment of the backup that was restored into the cluster; 0: none is known
   std::uint64_t users_version = 0;  // of the users and roles, which are in this file or an earlier one; 0: none were read
   bool lacks_users = false;         // the cluster has logins, but the user who made the backup was no administrator
+  bool is_secured = false;          // the cluster has logins
   routing::history_setting history{};
   routing::leader_choice leaders = routing::leader_choice::automatic;
   std::uint32_t node = 0;  // of `rescue`: the member's number

@@ -37,17 +37,28 @@ result<std::optional<key_record>> saved_state::next_key(file_reader& file, std::
   }
 }
 
+// Files from before format level 10 have only some of a key's extensions. If a later one shows that one is missing, its expiry
+// stands in.
+std::uint64_t saved_state::changed_key::expiry_of(const key_record& version) const {
+  const auto known_ms = extended == version.revision ? expires_at_ms : version.expires_at_ms;
+  const bool is_outdated = extended_later == version.revision && known_ms != 0 && known_ms < extended_later_ms;
+  return is_outdated ? expires_later_ms : known_ms;
+}
+
 void saved_state::take(key_record change) {
   const auto [place, is_new] = changed_.try_emplace(change.key);
   if (is_new) changed_bytes_ += changed_key_bytes + change.key.size();
   auto& known = place->second;
-  // Changes after a later version only concern later versions.
   if (known.is_over) return;
-  if (change.what == key_event::extended) {
+  const bool is_extension = change.what == key_event::extended;
+  if (as_of_ != timestamp{} && change.modified > as_of_) {
+    known.is_over = true;
+    if (is_extension) known.extended_later = change.revision;
+    known.extended_later_ms = unix_ms(change.modified);
+    known.expires_later_ms = change.expires_at_ms;
+  } else if (is_extension) {
     known.extended = change.revision;
     known.expires_at_ms = change.expires_at_ms;
-  } else if (as_of_ != timestamp{} && change.modified > as_of_) {
-    known.is_over = true;
   } else {
     changed_bytes_ += change.value.size();
     if (known.last) changed_bytes_ -= known.last->value.size();
@@ -128,7 +139,7 @@ result<const kv::listed_key*> saved_state::next() {
     if (is_changed) change = std::move(changed_.extract(changed_.begin()).mapped());
     if (change && change->last) current = std::move(change->last);
     if (!current || current->what != key_event::set) continue;
-    if (change && change->extended == current->revision) current->expires_at_ms = change->expires_at_ms;
+    if (change) current->expires_at_ms = change->expiry_of(*current);
     found_ = listed(std::move(*current));
     if (is_wanted(found_)) return &found_;
   }
@@ -146,7 +157,7 @@ result<std::optional<key_record>> saved_state::next_change() {
     if (!change.last && change.extended == kv::no_revision) continue;
     if (!change.last)
       change.last = key_record{.what = key_event::extended, .key = std::move(entry.key()), .revision = change.extended};
-    if (change.extended == change.last->revision) change.last->expires_at_ms = change.expires_at_ms;
+    change.last->expires_at_ms = change.expiry_of(*change.last);
     return std::move(change.last);
   }
 }

@@ -48,11 +48,16 @@ class saved_state {
 
  private:
   struct changed_key {
-    std::optional<key_record> last{};  // set or deleted
-    // An extension applies to its revision at every moment, as in reads of the past.
-    std::int64_t extended = kv::no_revision;
+    std::optional<key_record> last{};         // set or deleted
+    std::int64_t extended = kv::no_revision;  // the revision that the last extension has given this expiry
     std::uint64_t expires_at_ms = 0;
-    bool is_over = false;  // a version later than `as_of_` was read
+    bool is_over = false;  // a change later than `as_of_` was read
+    // That change, if it is an extension, proves that its revision was live until then.
+    std::int64_t extended_later = kv::no_revision;
+    std::uint64_t extended_later_ms = 0;
+    std::uint64_t expires_later_ms = 0;
+
+    std::uint64_t expiry_of(const key_record& version) const;
   };
 
   // Returns the next key of those that are wanted, and notes the users on the way; nullopt: there is none.

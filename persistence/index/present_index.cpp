@@ -169,7 +169,7 @@ void present_index::note_removed(std::span<const kv::removal> removals, bool has
 // A version counts as absent if it has expired before the checked place or before it was written, since no check would find it.
 void present_index::note_written(std::span<const kv::mutation> mutations) {
   if (!has_begun()) return;
-  for (const auto& [key, version] : mutations) {
+  for (const auto& [key, version, replaced] : mutations) {
     const auto* built = building_after();
     if (built != nullptr && key <= *built && KAHUNA_PLANTED("index.write_during_the_build_missed")) continue;
     const auto judged = std::max(progress_->expiry_stamp, version.created);

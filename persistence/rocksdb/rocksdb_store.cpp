@@ -229,12 +229,12 @@ class rocksdb_store final : public ordered_store {
   }
 
   // Looking a place up costs as much as reading a key.
-  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
+  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges, family of) const override {
     const auto step = ranges.size() / ranges_measured + 1;
     std::uint64_t sum = 0;
     const table_call call;
-    for (std::size_t i = 0; i < ranges.size(); i += step) sum += bytes_of(ranges[i]) * step;
-    if (call.has_missed()) current_attempt()->missed.emplace_back([this, ranges] { file_bytes_of(ranges); });
+    for (std::size_t i = 0; i < ranges.size(); i += step) sum += bytes_of(ranges[i], of) * step;
+    if (call.has_missed()) current_attempt()->missed.emplace_back([this, ranges, of] { file_bytes_of(ranges, of); });
     return sum;
   }
 
@@ -360,12 +360,12 @@ class rocksdb_store final : public ordered_store {
   }
 
   // Of files of `main`, about.
-  std::uint64_t bytes_of(const key_range& range) const {
+  std::uint64_t bytes_of(const key_range& range, family of = family::main) const {
     const rocksdb::Range place(slice(range.from), slice(range.to));
     rocksdb::SizeApproximationOptions options;
     options.include_files = true;
     std::uint64_t bytes = 0;
-    db_->GetApproximateSizes(options, families_.find(family::main), &place, 1, &bytes).PermitUncheckedError();
+    if (auto* found = families_.find(of)) db_->GetApproximateSizes(options, found, &place, 1, &bytes).PermitUncheckedError();
     return bytes;
   }
 

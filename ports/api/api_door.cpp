@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/access.hpp"
 #include "core/api/validation.hpp"
 #include "messages/security/secret_bytes.hpp"
 #include "ports/api/routes.hpp"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::string_view description_path = "/v1/openapi.json";
 constexpr std::string_view login_path = "/v1/login";
+constexpr std::string_view logout_path = "/v1/logout";
 constexpr std::string_view cluster_field = "Kahuna-Cluster";
 // An absent key, a false condition and a busy lock are no errors.
 constexpr std::string_view outcome_statuses = "404 412 423";
@@ -94,6 +96,7 @@ void api_door::serve(std::shared_ptr<exchange> call) {
 
 void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match& match,
                         std::shared_ptr<common::principal> by) {
+  if (match.found->path == logout_path) return log_out(call, by);
   if (match.found->serve == nullptr) return tell_places(*call);
   const auto name = call->asked().asks_for.find("name");
   if (name && !match.rest.empty())
@@ -124,6 +127,23 @@ void api_door::log_in(const std::shared_ptr<exchange>& call) {
     object["until"] = made.value().second.until_ms;
     answer(*call, 200, object, {{"Cache-Control", "no-store"}});
   });
+}
+
+void api_door::log_out(const std::shared_ptr<exchange>& call, const std::shared_ptr<common::principal>& by) {
+  const auto token = by->login ? front_->token_of(call->asked()).value_or(std::nullopt) : std::nullopt;
+  if (!token)
+    return refuse(*call, {errc::invalid_argument, "this request has no token to end; send one as Authorization: Bearer TOKEN"});
+  auto tell = [call, by](const result<client::access_report>& ended) {
+    if (!ended) return refuse(*call, ended.error());
+    json::value object{{"status", "logged out"}};
+    if (!ended->not_reached.empty()) object["not_reached"] = ended->not_reached;
+    answer(*call, 200, object);
+  };
+  // The client must not be released on its own thread.
+  by->cluster.submit_access(access::log_out{token->user, token->login},
+                            [context = front_->context(), tell = std::move(tell)](result<client::access_report> ended) mutable {
+                              context->thread.post([tell = std::move(tell), ended = std::move(ended)] { tell(ended); });
+                            });
 }
 
 }  // namespace kahuna::ports::api

@@ -29,6 +29,7 @@ class api_door final : public door {
  private:
   std::string identity() const { return settings_.identity ? settings_.identity() : std::string(); }
   void log_in(const std::shared_ptr<exchange>& call);
+  void log_out(const std::shared_ptr<exchange>& call, const std::shared_ptr<common::principal>& by);
   void serve_as(const std::shared_ptr<exchange>& call, const route_match& match, std::shared_ptr<common::principal> by);
   void tell_places(exchange& call) const;
 

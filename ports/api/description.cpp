@@ -74,6 +74,8 @@ const std::vector<route_example>& examples() {
        R"({"status":"found","cluster":"bf6148a4265d54c6-068832c4f1","count":1,"items":[{"node":"n1","url":"http://127.0.0.1:4871"}]})"},
       {"POST", "/v1/login", R"(-d '{"user":"ann","password":"correct horse battery"}' https://n1.example:4871/v1/login)",
        R"({"token":"…","until":1763860000123})"},
+      {"POST", "/v1/logout", "-X POST -H \"Authorization: Bearer $TOKEN\" https://n1.example:4871/v1/logout",
+       R"({"status":"logged out"})"},
       {"GET", "/v1/openapi.json", "localhost:4871/v1/openapi.json", ""},
       {"GET", "/health", "localhost:4871/health", ""},
       {"GET", "/ready", "localhost:4871/ready", ""},

@@ -200,7 +200,6 @@ void serve_list(const call_pointer& call) {
                      .limit = wanted,
                      .after = is_after_folder ? past_all_of(form.after) : form.after,
                      .as_of = as_of.stamp,
-                     .is_as_of_now = as_of.is_now,
                      .before = before,
                      .is_reversed = is_reversed,
                      .omits_values = form.names_only};

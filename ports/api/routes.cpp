@@ -231,6 +231,7 @@ const std::vector<route>& routes() {
        serve_status},
       {"GET", "/v1/nodes", "Where each node serves this API", "nothing", "200", body_kind::none, {}, nullptr},
       {"POST", "/v1/login", "Returns a token for a name and password", "nothing", "200", body_kind::json, {}, nullptr},
+      {"POST", "/v1/logout", "Ends the token that it is sent with", "nothing", "200", body_kind::none, {}, nullptr},
       {"GET", "/v1/openapi.json", "This description", "nothing", "200", body_kind::none, {}, nullptr},
   };
   return all;

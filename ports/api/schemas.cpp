@@ -78,7 +78,6 @@ constexpr schema_field schema_fields[] = {
     {"result", "any", "null, a boolean, a number, a string or an array; bytes that are not UTF-8 are an object with base64"},
     {"result_status", "string", "the answer of the statement that gave the result, such as found or not set"},
     {"result_omitted", "boolean", "the result was too long to be kept for a retry, or for the node's memory"},
-    {"remarks", "Remark[]", "misleading forms in a script that does not begin with STRICT"},
     {"line", "integer", "the place in the script, from 1"},
     {"column", "integer", "the place in that line, in bytes from 1"},
     {"session", "string", "the session"},
@@ -105,7 +104,7 @@ struct schema_row {
 };
 constexpr schema_row schema_rows[] = {
     {"Answer", 1, "status"},
-    {"Error", 4, "status code applied message oldest script line column remarks"},
+    {"Error", 4, "status code applied message oldest script line column"},
     {"Key", 0, "status key* folder* value* revision modified expires remaining_ms session:boolean part"},
     {"Keys", 3, "status count items:Key[] key* more"},
     {"Holder", 0, "token note* shared of expires since session"},
@@ -119,8 +118,7 @@ constexpr schema_row schema_rows[] = {
     {"Result", 1, "status key* value* revision modified expires name* bucket* count items:Key[] more continue_after*"},
     {"Transaction", 1, "status modified transaction refused results results_omitted"},
     {"ScriptRequest", 1, "script parameters parameters_base64"},
-    {"Script", 1, "status modified result result_status key* revision result_omitted message line column remarks"},
-    {"Remark", 3, "message line column"},
+    {"Script", 1, "status modified result result_status key* revision result_omitted message line column"},
     {"Renewal", 0, "parts"},
     {"Session", 1, "status session ttl_ms parts"},
     {"ListedSession", 6, "id since ttl_ms silent_ms keys locks"},
@@ -183,7 +181,7 @@ std::string_view answer_schema_of(std::string_view method, std::string_view path
   if (path == "/v1/nodes") return "Nodes";
   if (path == "/v1/login") return "Login";
   // The fields of these depend on the command, as docs/reference/json.md lists them.
-  return path == "/v1/command" || path == "/v1/status" ? "Answer" : "";
+  return path == "/v1/command" || path == "/v1/status" || path == "/v1/logout" ? "Answer" : "";
 }
 
 std::string_view body_schema_of(std::string_view path) {

@@ -2,8 +2,10 @@
 
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "client/internal/machine.hpp"
 #include "messages/json/bytes.hpp"
 #include "messages/security/scram.hpp"
 #include "messages/wall_clock.hpp"
@@ -45,16 +47,24 @@ callers::callers(std::function<known_users()> users, executor& thread, audit* au
 
 instant callers::now() const { return instant(std::chrono::duration_cast<duration>(thread_.now().time_since_epoch())); }
 
+result<std::optional<login_token>> callers::token_of(const request& asked) const {
+  const auto text = credentials_of(asked.head.find("Authorization").value_or(""), "Bearer");
+  if (!text) return std::optional<login_token>();
+  const auto users = users_();
+  if (!users.is_compared && users.record->salt_key.empty()) return users_unknown();
+  auto token = read_token(*text, users.record->salt_key, unix_now_ms());
+  if (!token || is_logged_out(*token, *users.record))
+    return unauthenticated("the token is invalid or has expired; log in again: POST /v1/login");
+  return token;
+}
+
 void callers::identify(const request& asked, found then) {
   const auto& from = asked.from;
+  auto shown_token = token_of(asked);
+  if (!shown_token) return then(shown_token.error());
+  if (auto& token = *shown_token)
+    return then(messages::act_for{std::move(token->user), messages::shown_by::password, token->since_ms, {}, from.address});
   if (const auto authorization = asked.head.find("Authorization")) {
-    if (const auto text = credentials_of(*authorization, "Bearer")) {
-      const auto users = users_();
-      if (!users.is_compared && users.record->salt_key.empty()) return then(users_unknown());
-      auto token = read_token(*text, users.record->salt_key, unix_now_ms());
-      if (!token) return then(unauthenticated("the token is invalid or has expired; log in again: POST /v1/login"));
-      return then(messages::act_for{std::move(token->user), messages::shown_by::password, token->since_ms, {}, from.address});
-    }
     const auto text = credentials_of(*authorization, "Basic");
     auto plain = text ? json::from_base64(*text) : std::nullopt;
     const auto colon = plain ? plain->find(':') : std::string::npos;
@@ -172,7 +182,9 @@ void callers::took_password(const std::string& user, const std::string& address,
 }
 
 void callers::log_in(const request& asked, std::string body, made then) {
-  const auto make = [this, then = std::move(then)](result<messages::act_for> who) {
+  const auto renewed = body.empty() ? token_of(asked).value_or(std::nullopt) : std::nullopt;
+  const auto login = renewed ? renewed->login : client::random_number();
+  const auto make = [this, login, then = std::move(then)](result<messages::act_for> who) {
     if (!who) return then(who.error());
     if (who->shown_by != messages::shown_by::password)
       return then(
@@ -184,9 +196,9 @@ void callers::log_in(const request& asked, std::string body, made then) {
       return then(users.is_compared ? unauthenticated("this login is no longer valid; log in with the user's present password")
                                     : users_unknown());
     if (users.note_use) users.note_use(*who);
-    login_token token{who->user, who->since_ms,
-                      unix_now_ms() + static_cast<std::uint64_t>(std::chrono::milliseconds(token_time).count())};
-    auto text = sign_token(token, users_().record->salt_key);
+    const auto until_ms = std::max(unix_now_ms() + access::token_time_ms, known->tokens_ended_until_ms + 1);
+    login_token token{who->user, who->since_ms, until_ms, login};
+    auto text = sign_token(token, users.record->salt_key, users.level);
     then(std::pair(std::move(text), std::move(token)));
   };
   if (body.empty()) return identify(asked, make);

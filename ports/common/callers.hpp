@@ -33,6 +33,7 @@ struct known_users {
   bool is_compared = true;  // with those of other nodes; if not, a missing user may be new
   // Notes that a password or secret is in use. The gateway sees only those for which a client is connected. May be empty.
   std::function<void(const messages::act_for&)> note_use{};
+  format_level level = format_level_max;  // of the cluster
 };
 
 // What the threads of a port share, so that more threads allow no more guesses.
@@ -57,7 +58,6 @@ class callers {
  public:
   static constexpr std::size_t checks_max = 2;  // passwords checked at a time
   static constexpr std::chrono::minutes known_time{10};
-  static constexpr std::chrono::hours token_time{12};
 
   // `users`: returns the newest users that this node knows. `thread` and `audited` must outlive this.
   callers(std::function<known_users()> users, executor& thread, audit* audited, std::shared_ptr<password_checks> checks);
@@ -70,6 +70,8 @@ class callers {
   // Makes a token for the user in the body, {"user":"ann","password":"…"}, or for the user of a valid token.
   using made = std::function<void(result<std::pair<std::string, login_token>>)>;
   void log_in(const request& asked, std::string body, made then);
+  // Returns the valid token that the request shows, if it shows any. Errors: unauthenticated, unavailable.
+  result<std::optional<login_token>> token_of(const request& asked) const;
 
  private:
   // These use one of the maps of `checks_`. recall() returns the time of the user's login when the password was checked.

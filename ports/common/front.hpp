@@ -75,6 +75,7 @@ class front {
   void act_as_node(logins::found then) {
     settings_.certs.empty() ? logins_.find(std::nullopt, 0, std::move(then)) : logins_.find_own(std::move(then));
   }
+  result<std::optional<login_token>> token_of(const request& asked) const { return callers_.token_of(asked); }
   login_guard& guard() { return guard_; }
   void log_in(const request& asked, std::string body, callers::made then) {
     callers_.log_in(asked, std::move(body), std::move(then));

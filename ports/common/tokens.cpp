@@ -4,6 +4,8 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
+
 #include "messages/codec/portable_archive.hpp"
 #include "messages/json/bytes.hpp"
 
@@ -25,8 +27,8 @@ std::string signature_of(std::string_view signed_text, std::string_view key) {
 
 }  // namespace
 
-std::string sign_token(const login_token& token, std::string_view key) {
-  const auto text = messages::encode(token);
+std::string sign_token(const login_token& token, std::string_view key, format_level level) {
+  const auto text = messages::encode(token, level);
   return json::to_base64url(signature_of(text, key) + text);
 }
 
@@ -39,6 +41,12 @@ std::optional<login_token> read_token(std::string_view text, std::string_view ke
   auto token = messages::decode<login_token>(signed_text);
   if (!token || token->until_ms <= now_ms) return std::nullopt;
   return std::move(*token);
+}
+
+bool is_logged_out(const login_token& token, const access::access_record& users) {
+  const auto* known = access::find_user(users, token.user);
+  return known != nullptr && (token.until_ms <= known->tokens_ended_until_ms ||
+                              std::ranges::contains(known->ended_logins, token.login, &access::ended_login::number));
 }
 
 }  // namespace kahuna::ports::common

@@ -8,8 +8,8 @@ import { bytesOf, escaped, isPrintable, textOf } from './bytes.js';
  * @typedef {[string, ...(string | number | Uint8Array)[]]} Command
  */
 
-// Where kahuna-cli expects a name, it would take these for a part of the command, or remark on them.
-const keywords = /^(after|all|as|at|by|cmp|cmprev|ex|limit|nx|session|xx|yes)$/i;
+// Where kahuna-cli expects a name, it would take these for a part of the command, or refuse them.
+const keywords = /^(after|all|as|at|by|cmp|cmprev|ex|limit|nx|preview|session|xx|yes)$/i;
 
 /** @param {string | Uint8Array} word @returns {boolean} Whether kahuna-cli takes the word as it is from an argument of its own. */
 function isPlain(word) {

@@ -3,7 +3,7 @@
 import { contact } from './contact.js';
 import { Load } from './load.js';
 import { pageLink } from './manual.js';
-import { ask, read } from './server.js';
+import { ask, isLoggedIn, read, state } from './server.js';
 
 export const health = {
   load: new Load(),
@@ -11,9 +11,12 @@ export const health = {
   wantsActivity: false, // whether the charts are shown
 
   async look() {
-    const known = this.caller.readAt !== null && !this.load.error;
+    const known = this.caller.readAt !== null && !this.load.error && !isLoggedIn();
+    const rights = () => JSON.stringify(this.caller.data?.rights);
+    const before = rights();
     const readStatus = () => ask('v1/status', { query: { activity: this.wantsActivity } });
     await Promise.all([this.load.run(readStatus), known || this.caller.run(() => read(['whoami']))]);
+    if (before !== undefined && before !== rights()) ++state.rightsChanges;
   },
 
   /** @returns {string} The title of the page, which shows in its tab whether the cluster needs a look. */

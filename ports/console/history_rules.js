@@ -8,11 +8,12 @@ const prefixOf = row => readable(fieldOf(row, 'prefix'));
 
 /** @param {object} rule @returns {boolean} Whether a new cluster has this rule. */
 const isDefault = rule => /^redis(\d|1[0-5]):$/.test(rule.prefix ?? '')
-  && rule.max_age_ms === 3_600_000 && rule.max_revisions === 0 && rule.backups;
+  && rule.max_age_ms === 3_600_000 && rule.max_revisions === 0 && rule.backups && rule.or_less;
 
 /** @param {object} rule @returns {string} */
-function termsOf({ max_age_ms: ageMs, max_revisions: revisions, backups }) {
-  const age = ageMs === undefined ? 'as the nodes\' options say' : ageMs === 0 ? 'for ever' : `for ${span(ageMs)}`;
+function termsOf({ max_age_ms: ageMs, max_revisions: revisions, backups, or_less: orLess }) {
+  const age = ageMs === undefined ? 'as the nodes\' options say' : ageMs !== 0 ? `for ${span(ageMs)}${orLess ? ' or less' : ''}`
+    : orLess ?? !revisions ? 'as long as the disks allow' : 'for ever';
   return `${age}${revisions ? `, at most ${revisions} of a key` : ''}${backups ? '' : ', not in backups'}`;
 }
 
@@ -34,7 +35,9 @@ const ruleRow = (rule, usage) => m('tr', [
  */
 export function historyView(status) {
   const usages = new Map((status.history_usage ?? []).map(usage => [prefixOf(usage), usage]));
-  const others = { prefix: '', max_age_ms: status.history_max_age_ms, max_revisions: status.history_max_revisions, backups: true };
+  const others = {
+    prefix: '', max_age_ms: status.history_max_age_ms, max_revisions: status.history_max_revisions, backups: true, or_less: status.history_or_less,
+  };
   const rows = (status.history_rules ?? []).flatMap(rule => {
     const usage = usages.get(prefixOf(rule)) ?? {};
     return isDefault(rule) && !(usage.live_bytes || usage.history_bytes || usage.given_up) ? [] : [ruleRow(rule, usage)];

@@ -2,6 +2,7 @@
 
 import { bytesOf, escaped, fieldOf, textOf } from './bytes.js';
 import { withPrefix } from './command_line.js';
+import { Deletion } from './deletion.js';
 import { KeyCount } from './key_count.js';
 import { load, loaded } from './load.js';
 import {
@@ -9,7 +10,7 @@ import {
 } from './parts.js';
 import { Question } from './question.js';
 import { partsOf } from './redis.js';
-import { ask, explain, read, run, state, tell } from './server.js';
+import { ask, explain, state, tell } from './server.js';
 import { choice, commandIn, inSpace, ownerIn } from './spaces.js';
 import { Undo } from './undo.js';
 
@@ -45,7 +46,7 @@ export const Keys = {
     const list = load(() => nextPage(attrs));
     const refresh = () => list.run(() => nextPage(attrs));
     const contains = attrs.contains ?? '';
-    Object.assign(own, { list, refresh, question: new Question(refresh), contains, name: '', error: '', isUndoing: false });
+    Object.assign(own, { list, refresh, question: new Question(refresh), contains, name: '', error: '', undo: null, deletion: null });
     // No command searches in names.
     tell(contains ? null : withPrefix(commandIn(attrs.space, 'keys'), attrs.prefix));
   },
@@ -63,14 +64,27 @@ export const Keys = {
     const { question } = own;
     Object.assign(own, { isCounting: true, error: '' });
     try {
-      const { count } = await read([commandIn(space, 'count'), bytesOf(prefix)], { timeout: 60_000 });
-      question.ask(`${count} keys begin with ${prefix}. All of them will be deleted.`,
-        () => run([commandIn(space, 'delete by prefix'), bytesOf(prefix), 'yes'], { timeout: 60_000 }), { typed: count, button: 'Delete' });
+      const deletion = new Deletion(prefix, space);
+      await deletion.findKeys();
+      // The user may have opened another folder meanwhile.
+      if (own.question === question) own.deletion = deletion;
+      const count = deletion.names.length;
+      question.ask(`${count} keys begin with ${prefix}. They will be deleted, but no key that is created from now on.`,
+        () => deletion.run(), { typed: count, button: 'Delete' });
     } catch (error) {
       own.error = explain(error);
     }
     own.isCounting = false;
     m.redraw();
+  },
+
+  /** @param {object} own @returns {object | false} */
+  deletedView(own) {
+    const { count = null, before } = own.deletion ?? {};
+    return count !== null && m('.row', { role: 'status' }, [
+      `${count} ${count === 1 ? 'key was' : 'keys were'} deleted.`,
+      count > 0 && before && m('button', { onclick: () => { own.undo = { deletedAfter: before }; } }, 'Restore them …'),
+    ]);
   },
 
   /** @param {object} attrs @param {object} item @returns {object} */
@@ -122,17 +136,20 @@ export const Keys = {
         // During a search, the list shows only some of the keys that would be deleted.
         prefix && !attrs.contains && m('button.danger', { type: 'button', onclick: () => own.isCounting || this.deleteAll(own, attrs) },
           own.isCounting ? 'Counting …' : 'Delete all below …'),
-        space !== 'ephemeral' && m('button', { type: 'button', onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …'),
+        space !== 'ephemeral' && m('button', { type: 'button', onclick: () => { own.undo = own.undo ? null : {}; } }, 'Bring back …'),
       ]),
-      own.isUndoing && m(Undo, {
+      own.undo && [m(Undo, {
+        key: own.undo.deletedAfter ?? '',
+        ...own.undo,
         space,
         ranges: prefix.endsWith('/')
           ? { [`all keys below ${prefix}`]: ['undo by prefix', prefix], [`the keys directly in ${prefix}`]: ['undo by bucket', prefix] }
           : { [prefix ? `all keys that begin with ${prefix}` : 'all keys']: ['undo by prefix', prefix] },
         settled: own.refresh,
-        close: () => { own.isUndoing = false; },
-      }),
+        close: () => { own.undo = null; },
+      })],
       own.question.view(),
+      this.deletedView(own),
       problem(own.error),
       loaded(own.list, list => this.listView(own, attrs, list)),
     ];

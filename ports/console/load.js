@@ -3,7 +3,7 @@
 import { PermissionDenied, isPassing } from './client/errors.js';
 import { contact } from './contact.js';
 import { moment, problem } from './parts.js';
-import { explain } from './server.js';
+import { explain, state } from './server.js';
 
 const againAfterMs = 2000;
 
@@ -14,6 +14,7 @@ export class Load {
   error = '';
   isPassing = false; // whether the error may end by itself
   isLoading = false;
+  rightsChanges = 0; // as in `state`, when the last request began
   #work = null;
   #newest = 0;
 
@@ -26,7 +27,7 @@ export class Load {
   /** @param {() => Promise<any>} work Is not the one that run() repeats. @returns {Promise<void>} */
   async runOnce(work) {
     const number = ++this.#newest;
-    this.isLoading = true;
+    Object.assign(this, { isLoading: true, rightsChanges: state.rightsChanges });
     const outcome = await work().then(data => ({ data, readAt: new Date(), error: '', isPassing: false }),
       error => ({
         error: explain(error), isPassing: isPassing(error), ...(error instanceof PermissionDenied && { data: null, readAt: null }),
@@ -51,7 +52,8 @@ const Loaded = {
   oninit({ state: own }) {
     own.timer = setInterval(() => {
       const { source, isPolled } = own.attrs;
-      const isDue = isPolled || (source.error ? source.isPassing : isFromBeforeSilence(source));
+      const isDue = isPolled || source.rightsChanges !== state.rightsChanges
+        || (source.error ? source.isPassing : isFromBeforeSilence(source));
       if (isDue && !source.isLoading && !document.hidden) source.run();
     }, againAfterMs);
   },
@@ -74,7 +76,8 @@ const Loaded = {
 };
 
 /**
- * Shows the data of a load, in grey if it could not be read again. Reads it again after an outage.
+ * Shows the data of a load, in grey if it could not be read again. Reads it again after an outage, and after a
+ * change of the user's rights.
  * @param {Load} source @param {(data: any) => any} draw Is not called before there is data.
  * @param {{isPolled?: boolean}} [options] With `isPolled` the data is read again every 2 s. @returns {object}
  */

@@ -14,6 +14,7 @@ import { argumentsOf, wordsOf } from './command_line.js';
 const home = new URL('.', location.href);
 const tokenName = `kahuna-token:${home.pathname}`;
 const userName = `kahuna-user:${home.pathname}`;
+const noticeName = `kahuna-notice:${home.pathname}`;
 
 // The node's own timeout of 5 s comes first, because its error says more.
 const timeoutMs = 7000;
@@ -31,11 +32,15 @@ if (key) {
 // Everything that the page holds was read or typed by this user.
 const pageUser = localStorage.getItem(userName);
 
+const notice = sessionStorage.getItem(noticeName) ?? '';
+sessionStorage.removeItem(noticeName);
+
 export const state = {
   needsLogin: false,
   whyLogin: '',
   line: '', // the arguments of kahuna-cli, quoted for a POSIX shell
   mayChange: false,
+  rightsChanges: 0, // how often the user's rights have changed since the page was loaded
   isOfFormerUser: false, // the page is being loaded again, and nothing may delay that
 };
 
@@ -68,7 +73,15 @@ export async function login(user, password) {
   else forgetUser();
 }
 
-export function logout() {
+/** Ends the token at all nodes. The browser forgets it even if no node answers, and the next page then says so. */
+export async function logout() {
+  const isOwnKey = pageUser?.startsWith('#');
+  try {
+    if (!isOwnKey) await ask('v1/logout', { body: '' });
+  } catch (error) {
+    if (!(error instanceof Unauthenticated))
+      sessionStorage.setItem(noticeName, `This browser has forgotten the login, but its token may stay valid for 12 hours: ${error.message}`);
+  }
   localStorage.removeItem(tokenName);
   localStorage.setItem(userName, '');
   forgetUser();
@@ -86,7 +99,7 @@ for (const event of ['storage', 'pageshow']) addEventListener(event, () => local
 /** @param {Error} error @returns {string} The error in words. Shows the login form if the error asks for a login. */
 export function explain(error) {
   if (error instanceof Unauthenticated && !state.needsLogin)
-    Object.assign(state, { needsLogin: true, whyLogin: isLoggedIn() ? error.message : '' });
+    Object.assign(state, { needsLogin: true, whyLogin: isLoggedIn() ? error.message : notice });
   return error.message;
 }
 
@@ -147,6 +160,13 @@ export async function ask(path, request = {}) {
   return objectIn(response, text, request.changes);
 }
 
+/** @param {Query} query Selects keys. @returns {Promise<string | null>} The present moment, if those keys have a history. */
+export async function momentOf(query) {
+  const { response, text } = await exchange('v1/keys', { query: { ...query, names: true, limit: 1 } });
+  objectIn(response, text);
+  return response.headers.get('Kahuna-As-Of');
+}
+
 /**
  * Makes a change, if changes are allowed. Every request that could change something is sent from here.
  * @template T @param {Command | string | null} command The equivalent command. @param {() => Promise<T>} send @returns {Promise<T>}
@@ -184,6 +204,12 @@ export const read = (command, options) => ask('v1/command', requestFor(command, 
 
 /** Runs a command that changes something. */
 export const run = (command, options) => change(command, () => ask('v1/command', requestFor(command, true, options)));
+
+/**
+ * Makes one change by several commands.
+ * @param {Command} command The equivalent command. @param {(send: (part: Command) => Promise<any>) => Promise<void>} work
+ */
+export const runInParts = (command, work) => change(command, () => work(part => ask('v1/command', requestFor(part, true))));
 
 /** Returns the output of kahuna-cli. @param {Command | string} line */
 export function print(line) {

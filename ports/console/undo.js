@@ -21,20 +21,25 @@ const valueView = one => {
   return [preview(fieldOf(one, 'value')), one.expires && m('span.faint', ` expires ${timeLeft(one.expires)}`)];
 };
 
-/** `space`: of the keys. `ranges`: {text: [command, name]} to choose from. `settled` is called after keys may have been written. */
+/**
+ * `space`: of the keys. `ranges`: {text: [command, name]} to choose from. `settled` is called after keys may have been written.
+ * With the moment `deletedAfter`, it begins by showing the keys that have been deleted since, and leaves all others alone.
+ */
 export const Undo = {
   oninit({ state: own, attrs }) {
-    Object.assign(own, { range: Object.keys(attrs.ranges)[0], moment: '10m', plan: null, begun: null, error: '', isRunning: false });
+    Object.assign(own, { range: Object.keys(attrs.ranges)[0], plan: null, begun: null, error: '', isRunning: false });
+    own.moment = attrs.deletedAfter ?? '10m';
+    if (attrs.deletedAfter) this.ask(own, attrs, own.moment);
   },
 
   /** Compares the keys with those of a moment. With `shown`, the moment of an earlier comparison, it writes the differences. */
   async ask(own, attrs, moment, shown) {
     const [verb, name] = attrs.ranges[own.range];
-    const command = [commandIn(attrs.space, verb), bytesOf(name), 'as', 'of', moment];
+    const command = [commandIn(attrs.space, verb), bytesOf(name), 'as', 'of', moment, ...(moment === attrs.deletedAfter ? ['nx'] : [])];
     Object.assign(own, { isRunning: true, error: '' });
     try {
       if (!shown) {
-        tell(command);
+        tell([...command, 'preview']);
         own.begun = null;
       }
       own.plan = await (shown ? run([...command, 'shown', shown, 'yes'], { timeout: patience }) : read(command, { timeout: patience }));

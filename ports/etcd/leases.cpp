@@ -30,23 +30,26 @@ messages::delete_range_request range_around(const std::string& first, const std:
 // Revoking a lease deletes its keys, which needs the right to write each of them. So the request names the keys, and is
 // repeated if others were added meanwhile. Many keys are named by their shared prefix, unless the user lacks the right to it.
 void revoke(const call_pointer& call, std::int64_t id, int tries, bool may_abridge) {
-  const auto question = protobuf::encode(messages::lease_request{id, true, may_abridge ? named_keys_max : 0});
-  call->ask(kv::etcd_read_request{etcd_method::lease_time_to_live, question, 0, {}}, [=](const kv::etcd_response& told) {
-    auto known = protobuf::decode<messages::lease_time_to_live_response>(told.message.view());
-    if (!known) return call->fail({errc::internal, "cannot decode the keys of a lease"});
-    const bool is_abridged = known->is_abridged && known->keys.size() == 2;
-    const auto order = is_abridged
-                           ? messages::lease_revoke_request{id, {}, range_around(known->keys.front(), known->keys.back())}
-                           : messages::lease_revoke_request{id, std::move(known->keys)};
-    call->submit(kv::etcd_write_request{etcd_method::lease_revoke, protobuf::encode(order)},
-                 [=](const result<kv::etcd_response>& done) {
-                   if (done) return call->answer(call->with_header(*done));
-                   if (is_abridged && done.error().code == errc::permission_denied) return revoke(call, id, tries, false);
-                   const bool is_outdated = messages::failure_of(done.error()) == messages::failure::not_all_keys_named;
-                   if (is_outdated && tries < revocations_max) return revoke(call, id, tries + 1, may_abridge);
-                   call->fail(done.error());
-                 });
-  });
+  const auto question = protobuf::encode(messages::lease_request{id, true, may_abridge ? named_keys_max : 0, true});
+  call->submit(
+      kv::etcd_read_request{etcd_method::lease_time_to_live, question, 0, {}}, [=](const result<kv::etcd_response>& told) {
+        if (!told && may_abridge && told.error().code == errc::permission_denied) return revoke(call, id, tries, false);
+        if (!told) return call->fail(told.error());
+        auto known = protobuf::decode<messages::lease_time_to_live_response>(told->message.view());
+        if (!known) return call->fail({errc::internal, "cannot decode the keys of a lease"});
+        const bool is_abridged = known->is_abridged && known->keys.size() == 2;
+        const auto order = is_abridged
+                               ? messages::lease_revoke_request{id, {}, range_around(known->keys.front(), known->keys.back())}
+                               : messages::lease_revoke_request{id, std::move(known->keys)};
+        call->submit(kv::etcd_write_request{etcd_method::lease_revoke, protobuf::encode(order)},
+                     [=](const result<kv::etcd_response>& done) {
+                       if (done) return call->answer(call->with_header(*done));
+                       if (is_abridged && done.error().code == errc::permission_denied) return revoke(call, id, tries, false);
+                       const bool is_outdated = messages::failure_of(done.error()) == messages::failure::not_all_keys_named;
+                       if (is_outdated && tries < revocations_max) return revoke(call, id, tries + 1, may_abridge);
+                       call->fail(done.error());
+                     });
+      });
 }
 
 // Answers each message of the stream. Ends once the caller sends no more and all are answered.
@@ -90,6 +93,12 @@ void serve_lease_grant(const call_pointer& call, messages::lease_grant_request a
 }
 
 void serve_lease_revoke(const call_pointer& call, messages::lease_request asked) { revoke(call, asked.id, 1, true); }
+
+// Only etcd's own fields are passed on.
+void serve_lease_time_to_live(const call_pointer& call, messages::lease_request asked) {
+  const auto question = protobuf::encode(messages::lease_request{asked.id, asked.keys});
+  call->relay(kv::etcd_read_request{etcd_method::lease_time_to_live, question, 0, {}});
+}
 
 void serve_lease_keep_alive(const call_pointer& call, std::string) { std::make_shared<renewals>(call)->listen(); }
 

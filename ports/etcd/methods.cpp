@@ -81,9 +81,8 @@ constexpr std::array rows{
                                                                                "/lease/revoke", "/kv/lease/revoke"),
     stream(row<messages::lease_request, messages::lease_keep_alive_response>("/etcdserverpb.Lease/LeaseKeepAlive",
                                                                              "/lease/keepalive", serve_lease_keep_alive)),
-    row<messages::lease_request, messages::lease_time_to_live_response>(
-        "/etcdserverpb.Lease/LeaseTimeToLive", "/lease/timetolive", relay_read<etcd_method::lease_time_to_live>,
-        "/kv/lease/timetolive"),
+    row<messages::lease_request, messages::lease_time_to_live_response, serve_lease_time_to_live>(
+        "/etcdserverpb.Lease/LeaseTimeToLive", "/lease/timetolive", "/kv/lease/timetolive"),
     row<empty_request, messages::lease_leases_response>("/etcdserverpb.Lease/LeaseLeases", "/lease/leases",
                                                         relay_read<etcd_method::lease_leases>, "/kv/lease/leases"),
     row<empty_request, member_list_response>("/etcdserverpb.Cluster/MemberList", "/cluster/member/list", serve_member_list),

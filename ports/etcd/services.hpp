@@ -18,6 +18,7 @@ void serve_txn(const call_pointer& call, std::string message);
 // leases.cpp
 void serve_lease_grant(const call_pointer& call, kahuna::etcd::lease_grant_request asked);
 void serve_lease_revoke(const call_pointer& call, kahuna::etcd::lease_request asked);
+void serve_lease_time_to_live(const call_pointer& call, kahuna::etcd::lease_request asked);
 void serve_lease_keep_alive(const call_pointer& call, std::string message);
 // watches.cpp
 std::optional<std::string> watch_message_of(std::string_view json, std::size_t& items_left);

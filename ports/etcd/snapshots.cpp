@@ -60,7 +60,7 @@ class snapshot_file {
     auto keys = shell::full_backup::begin(by_->cluster, head_, {}, snapshot_page_keys);
     if (!keys) return keys.error();
     keys_ = std::move(*keys);
-    auto users = shell::read_users(by_->cluster, head_, cluster->has_logins);
+    auto users = shell::read_users(by_->cluster, head_);
     if (!users) return users.error();
     users_ = std::move(*users);
     lines_.emplace(head_, [this](std::string_view bytes) {

@@ -36,6 +36,7 @@ class backend {
   // clients repeat at once, and give up after five times.
   virtual void submit(kv::operation op, std::function<void(kv::operation_response)> done) = 0;
   virtual void run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done) = 0;
+  virtual void read_clock_of(const std::vector<std::string>& keys, std::function<void(result<timestamp>)> done) = 0;
   virtual key_batches list(client::list_query what) = 0;
   // The transaction outlives this call.
   virtual void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) = 0;

@@ -72,6 +72,11 @@ bool cluster_backend::repeat_later(const error& failure, std::function<void()> a
   return true;
 }
 
+void cluster_backend::read_clock_of(const std::vector<std::string>& keys, std::function<void(result<timestamp>)> done) {
+  const auto take = [self = shared_from_this(), done = std::move(done)](result<timestamp> now) { done(std::move(now)); };
+  cluster().submit_clock_of(keys, kv::durability::persistent, here<result<timestamp>>(take));
+}
+
 key_batches cluster_backend::list(client::list_query what) {
   if (what.kind == client::list_kind::scan) {
     const auto prefix = cluster().read_prefix(std::move(what.argument), what.options);

@@ -27,6 +27,7 @@ class cluster_backend final : public backend,
 
   void submit(kv::operation op, std::function<void(kv::operation_response)> done) override;
   void run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done) override;
+  void read_clock_of(const std::vector<std::string>& keys, std::function<void(result<timestamp>)> done) override;
   key_batches list(client::list_query what) override;
   void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) override;
   void with_transactions(shared_transactions::use use, step_done done) override {

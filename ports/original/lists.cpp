@@ -19,7 +19,7 @@ constexpr std::size_t streamed_page_bytes = 512 << 10;
 template <class Answer>
 void serve_list(const backend_pointer& cluster, range_request asked, client::list_kind kind, answered<Answer> done) {
   constexpr bool is_range = std::is_same_v<Answer, range_answer>;
-  const auto reading = range_reading::begin(cluster, std::move(asked), kind, is_range);
+  const auto reading = range_reading::begin(cluster, std::move(asked), kind);
   if (!reading) return done(refused<Answer>(reading.error()));
   (*reading)->read_page(cluster, SIZE_MAX, [done = std::move(done)](result<range_answer> page) {
     if (!page) return done(refused<Answer>(page.error()));
@@ -64,7 +64,7 @@ void serve_range(const backend_pointer& cluster, range_request asked, answered<r
 void serve_range_stream(const std::shared_ptr<rpc_exchange>& call, const std::string& message,
                         const backend_maker& make_backend) {
   auto asked = protobuf::decode<range_request>(message);
-  const auto reading = asked ? range_reading::begin(make_backend(), std::move(*asked), client::list_kind::scan, true)
+  const auto reading = asked ? range_reading::begin(make_backend(), std::move(*asked), client::list_kind::scan)
                              : error{errc::invalid_argument, "the request is not a valid message of this call"};
   if (!reading) return call->end(grpc_code_of(reading.error()), reading.error().message);
   send_pages(call, *reading, make_backend);

@@ -95,16 +95,20 @@ void write_each(const backend_pointer& cluster, void (*serve)(const backend_poin
                                     });
 }
 
+bool is_of_present(const auto& item) {
+  return space_of(item.space) == kv::durability::persistent && item.revision.value_or(0) <= newest_revision;
+}
+
 template <class Request, class Answer, class Item>
 void read_each(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<Answer>),
-               get_many_request asked, const answered<read_many_answer<Item>>& done) {
+               get_many_request asked, stamp moment, const answered<read_many_answer<Item>>& done) {
   std::vector<Request> requests(asked.items.size());
   for (std::size_t i = 0; i < requests.size(); ++i) {
     requests[i].transaction = asked.transaction;
     requests[i].key = asked.items[i].key;
     requests[i].revision = asked.items[i].revision;
     requests[i].space = asked.items[i].space;
-    requests[i].as_of = asked.as_of;
+    requests[i].as_of = asked.as_of == stamp{} && is_of_present(asked.items[i]) ? moment : asked.as_of;
   }
   serve_each<Request, Answer>(cluster, serve, std::move(requests),
                               [done, items = std::move(asked.items)](std::vector<Answer> answers) mutable {
@@ -119,6 +123,21 @@ void read_each(const backend_pointer& cluster, void (*serve)(const backend_point
                               });
 }
 
+// Outside a transaction, the present values of several persistent keys are read as of one moment.
+template <class Request, class Answer, class Item>
+void read_together(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<Answer>),
+                   get_many_request asked, const answered<read_many_answer<Item>>& done) {
+  std::vector<std::string> keys;
+  for (const auto& item : asked.items)
+    if (is_of_present(item)) keys.push_back(item.key.value);
+  if (keys.size() < 2 || asked.transaction != stamp{} || asked.as_of != stamp{})
+    return read_each(cluster, serve, std::move(asked), {}, done);
+  cluster->read_clock_of(keys, [cluster, serve, asked = std::move(asked), done](const result<timestamp>& moment) mutable {
+    if (!moment) return done(refused<read_many_answer<Item>>(moment.error()));
+    read_each(cluster, serve, std::move(asked), stamp_of(*moment), done);
+  });
+}
+
 }  // namespace
 
 void serve_set_many(const backend_pointer& cluster, set_many_request asked, answered<write_many_answer> done) {
@@ -131,11 +150,11 @@ void serve_delete_many(const backend_pointer& cluster, delete_many_request asked
 }
 
 void serve_get_many(const backend_pointer& cluster, get_many_request asked, answered<read_many_answer<got_item>> done) {
-  read_each(cluster, serve_get, std::move(asked), done);
+  read_together(cluster, serve_get, std::move(asked), done);
 }
 
 void serve_exists_many(const backend_pointer& cluster, get_many_request asked, answered<read_many_answer<present_item>> done) {
-  read_each(cluster, serve_exists, std::move(asked), done);
+  read_together(cluster, serve_exists, std::move(asked), done);
 }
 
 }  // namespace kahuna::ports::original

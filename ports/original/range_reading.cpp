@@ -59,7 +59,7 @@ std::size_t bytes_of_listed(const kv::listed_key& key) { return sizeof key + key
 }  // namespace
 
 result<std::shared_ptr<range_reading>> range_reading::begin(const backend_pointer& cluster, range_request asked,
-                                                            client::list_kind kind, bool is_as_of_now) {
+                                                            client::list_kind kind) {
   if (auto why = refusal_of<range_answer>(asked)) return error{errc::invalid_argument, std::move(why->reason->value)};
   // As in the original.
   if (asked.prefix.value.empty()) return error{errc::invalid_argument, "the prefix is empty; give 1 to 4096 bytes"};
@@ -71,7 +71,6 @@ result<std::shared_ptr<range_reading>> range_reading::begin(const backend_pointe
   what.options.limit = is_limited ? static_cast<std::uint32_t>(asked.limit + 1) : 0;  // one more tells whether keys follow
   what.options.after = key_before(asked);
   what.options.as_of = moment_of(asked.as_of);
-  what.options.is_as_of_now = is_as_of_now;
   auto batches =
       asked.transaction != stamp{} ? list_in_transaction(cluster, asked.transaction, what) : cluster->list(std::move(what));
   return std::make_shared<range_reading>(std::move(asked), std::move(batches));

@@ -22,7 +22,7 @@ class range_reading : public std::enable_shared_from_this<range_reading> {
   // `kind`: what the request's prefix is. A transaction can only read buckets, so it is always one there. Error:
   // invalid_argument.
   static result<std::shared_ptr<range_reading>> begin(const backend_pointer& cluster, range_request asked,
-                                                      client::list_kind kind, bool is_as_of_now);
+                                                      client::list_kind kind);
 
   range_reading(range_request asked, key_batches batches) : asked_(std::move(asked)), batches_(std::move(batches)) {}
 

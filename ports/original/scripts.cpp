@@ -87,7 +87,7 @@ script_answer answer_to_script(backend& cluster, const kv::script_step& script, 
 
 // A parameter without a value counts as missing.
 void serve_script(const backend_pointer& cluster, script_request asked, answered<script_answer> done) {
-  kv::script_step script{.text = std::move(asked.script)};
+  kv::script_step script{.text = std::move(asked.script), .is_of_original = true};
   for (auto& [name, value] : asked.parameters)
     if (value) script.parameters.push_back({name.value.substr(name.value.starts_with('@') ? 1 : 0), std::move(value->value)});
   cluster->run_script(script, [cluster, script, done = std::move(done)](const result<kv::script_response>& told) {

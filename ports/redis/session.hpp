@@ -106,6 +106,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
     bool has_begun = false;
     bool has_written = false;
     executor::timer pause;
+    timestamp moment{};  // as of which all parts of a read see the persistent keys
   };
   struct scan;
   using principal_pointer = std::shared_ptr<common::principal>;
@@ -196,6 +197,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_in_parts(const command_row& row);
   // Sends at most so many keys of the present command, from this word on.
   void send_part(const command_row& row, std::size_t place, std::size_t keys_max);
+  // Answers a part of MGET or EXISTS as a step would, but as of the command's moment.
+  void read_part(kv::redis_step step, const command_row& row, step_done done);
   // False: the command has failed, and was answered.
   bool take_part(const kv::redis_response& ran);
   void end_part();

@@ -26,12 +26,12 @@ std::string print(const kv::listed_key& key) {
 void backup_checker::take_written(const kv::write_batch& batch) {
   if (batch.sessions)
     for (const auto& hold : batch.sessions->holds) of_sessions_.emplace(hold.key, hold.created);
-  for (const auto& [key, version] : batch.mutations) {
+  for (const auto& [key, version, replaced] : batch.mutations) {
     if (key.starts_with(routing::reserved_prefix)) continue;
     auto& versions = keys_[key];
     const bool is_extension = !versions.empty() && !version.is_tombstone && version.created != version.modified;
     if (!is_extension) versions.push_back({version});
-    versions.back().expiries.emplace_back(version.modified, version.expires_at_ms);
+    versions.back().expiries.push_back({version.modified, version.expires_at_ms, replaced.has_value()});
   }
 }
 
@@ -55,23 +55,27 @@ const backup_checker::written_version* backup_checker::live_at(const std::string
     if (one.version.created <= moment) newest = &one;
   if (newest == nullptr || newest->version.is_tombstone) return nullptr;
   std::uint64_t expires_at_ms = 0;
-  for (const auto& [from, expiry] : newest->expiries)
+  for (const auto& [from, expiry, has_left_former] : newest->expiries)
     if (from <= moment) expires_at_ms = expiry;
   return expires_at_ms == 0 || expires_at_ms > unix_ms(moment) ? newest : nullptr;
 }
 
-std::string backup_checker::judge_key(const kv::listed_key& found, timestamp moment, timestamp known_upto) const {
+std::string backup_checker::judge_key(const kv::listed_key& found, timestamp moment) const {
   const auto* then = live_at(found.key, moment);
   if (then == nullptr) return "has " + print(found) + ", which was not there";
   const auto& version = then->version;
+  // An extension that has left no former expiry passes its own expiry on to the moments before it.
   std::vector<std::uint64_t> expiries;
-  for (const auto& [from, expiry] : then->expiries) {
-    if (from <= known_upto) expiries.clear();
+  for (const auto& [from, expiry, has_left_former] : then->expiries) {
+    if (from <= moment)
+      expiries.clear();
+    else if (has_left_former)
+      break;
     expiries.push_back(expiry);
   }
   const bool is_so = found.value == version.value && found.revision == version.revision &&
                      found.is_of_session == of_sessions_.contains({found.key, version.created}) &&
-                     std::find(expiries.begin(), expiries.end(), found.expires_at_ms) != expiries.end();
+                     std::ranges::contains(expiries, found.expires_at_ms);
   return is_so ? ""
                : "has " + print(found) + " instead of " +
                      print({found.key, version.value, version.revision, expiries.front(), version.created,
@@ -92,7 +96,7 @@ std::string backup_checker::judge(const written_archive& made, const backup::arc
     const auto key = state.next();
     if (!key) return key.error().message;
     if (*key == nullptr) break;
-    if (auto wrong = judge_key(**key, moment, files.files()[chain->back()].head.as_of); !wrong.empty()) return wrong;
+    if (auto wrong = judge_key(**key, moment); !wrong.empty()) return wrong;
     found.insert((*key)->key);
   }
   for (const auto& [key, versions] : keys_)

@@ -30,9 +30,14 @@ class backup_checker {
   std::string check() const;
 
  private:
+  struct written_expiry {
+    timestamp from;
+    std::uint64_t expires_at_ms = 0;
+    bool has_left_former = false;
+  };
   struct written_version {
     kv::version version;
-    std::vector<std::pair<timestamp, std::uint64_t>> expiries{};  // with the stamps from which they are in force
+    std::vector<written_expiry> expiries{};
   };
   struct written_archive {
     std::vector<backup::archived_file> files{};  // named by their numbers in `bytes`
@@ -40,7 +45,7 @@ class backup_checker {
   };
 
   std::string judge(const written_archive& made, const backup::archive& files, timestamp moment) const;
-  std::string judge_key(const kv::listed_key& found, timestamp moment, timestamp known_upto) const;
+  std::string judge_key(const kv::listed_key& found, timestamp moment) const;
   // Returns the version that was live at a moment; nullptr: there was none.
   const written_version* live_at(const std::string& key, timestamp moment) const;
 

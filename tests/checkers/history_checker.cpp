@@ -17,7 +17,7 @@ void history_checker::fail(const std::string& key, std::string_view what) {
 void history_checker::take_batch(partition_id partition, const kv::write_batch& batch) {
   auto& there = partitions_[partition];
   for (const auto& gone : batch.removals) take_removal(there, gone, unix_ms(batch.stamp));
-  for (const auto& [key, written] : batch.mutations) {
+  for (const auto& [key, written, replaced] : batch.mutations) {
     if (key.starts_with("__kahuna:")) continue;
     auto& versions = there.keys[key].versions;
     const bool is_extension = !versions.empty() && versions.back().written.created == written.created &&

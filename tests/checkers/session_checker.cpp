@@ -51,7 +51,7 @@ void session_checker::take_entry(const session_entry& entry) {
 
 void session_checker::take_written(const session_entry& entry, const std::set<std::uint64_t>& ending) {
   auto& held = held_[entry.partition];
-  for (const auto& [key, version] : entry.written) {
+  for (const auto& [key, version, replaced] : entry.written) {
     const auto known = held.find(key);
     const auto before = known == held.end() ? 0 : known->second;
     if (version.is_tombstone) {

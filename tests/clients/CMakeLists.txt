@@ -41,6 +41,8 @@ function(client_test_runs name)
 endfunction()
 
 client_test(client_temporary system 600 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)
+client_test(client_safe_defaults system 600 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/safe_defaults_test.py ${PROJECT_BINARY_DIR}/bin)
+client_test(client_one_moment_five_nodes long 900 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/one_moment_test.py ${PROJECT_BINARY_DIR}/bin)
 foreach(name client_recipes client_recipes_five_nodes)
   client_test(${name} long 1200 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
 endforeach()

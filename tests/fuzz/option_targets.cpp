@@ -73,7 +73,7 @@ std::vector<std::string> node_option_seeds() {
   return {
       "--node-id=n2\n--listen=[::1]:4880\n--http=off\n--initial-cluster=n1=h:4870,n2=h:4880\n--partitions=8\n--rejoin\n",
       "KAHUNA_DATA_DIR=/data\nKAHUNA_PARTITIONS=4\nKAHUNA_EPHEMERAL_MAX_BYTES=64 MiB\nKAHUNA_READ_MODE=read-index\n",
-      "# a file\nnode-id = n1\nlisten = 127.0.0.1:1\r\nhttp = 127.0.0.1:2\nreplication-factor = 1\nheartbeat-interval = 10\n"
+      "# a file\nnode-id = n1\nlisten = 127.0.0.1:1\r\nhttp = 127.0.0.1:2\nreplication-factor = 1\nheartbeat-interval = 10ms\n"
       "election-timeout = 100\nmax-value-size = 16777216\nhistory-max-revisions = 3\nhistory-max-age = 9ms\nlog-level = warn\n"
       "log-format = json\nrejoin = false\n",
       "--no%original_token%\n--rejoin=%original_token%\n--=%original_token%\n",

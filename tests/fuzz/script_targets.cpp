@@ -56,7 +56,8 @@ void fuzz_script(std::string_view input) {
 std::vector<std::string> script_seeds() {
   return {
       "LET v = GET a IF v == null || v + @n <= 0x10 THEN SET a v + 1 EX 60000 CMPREV rev(v) ELSE THROW 'full' END # limit",
-      "BEGIN (timeout=100, autoCommit=true, locking='optimistic')\n ESET @k 1.5e3 NX NOREV EEXTEND `q/1` 5 EDEL b ROLLBACK END",
+      "BEGIN (timeout=100ms, autoCommit=true, locking='optimistic')\n ESET @k 1.5e3 NX NOREV EEXTEND `q/1` 5ms EDEL b ROLLBACK "
+      "END",
       "BEGIN (snapshot=@n) EXISTS a GET a AT 1 GET BY BUCKET 'q/' AS OF 7 COMMIT END",
       "SET @k @s XX CMP 'x' DELETE a EXTEND a 0 RETURN [NOT SET, NOT DELETED, !EXTENDED && NOT FOUND]",
       "LET l = GET BY BUCKET q FOR v IN l DO FOR i IN -1..2 DO LET l = [l, v * i / 2, expires(v)] END END RETURN to_json(l)",

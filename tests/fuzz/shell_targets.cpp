@@ -97,7 +97,7 @@ void fuzz_shell_options(std::string_view input) {
 
 std::vector<std::string> shell_arguments() {
   return {"--connect\nh1:1,[::1]:2\n--format=json\n--timeout=100\n-e\nget a\n-eset a 1",
-          "--set=k\n--value=v\n--nx\n--cmp=old\n--cmprev=-1\n--expires=500\n--ephemeral",
+          "--set=k\n--value=v\n--nx\n--cmp=old\n--cmprev=-1\n--expires=500ms\n--ephemeral",
           "--get\nk\n--at=3",
           "--describe-partition=4294967295\n-ch:65535",
           "--scan-by-prefix=s",

@@ -37,7 +37,7 @@ foreach(name manual manual_five_nodes)
 endforeach()
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
-foreach(name addresses backup_trial compose kubernetes operators zones)
+foreach(name addresses backup_trial compose first_run kubernetes operators zones)
   client_test(manual_${name} long 900 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${PROJECT_BINARY_DIR}/bin)
 endforeach()
 client_test_runs(manual_operators conformance_check conformance_driver)

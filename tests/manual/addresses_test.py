@@ -17,11 +17,12 @@ def cli(host: str, words: str) -> str:
 
 
 def status(host: str, options: str = "") -> dict:
-    return json.loads(bash(cli(host, f"{options} --format json status")))
+    return json.loads(bash(cli(host, f"{options} --format json status || [ $? = 4 ]")))
 
 
 def node(host: str, options: str = "--partitions 2", before: str = "", name: str = "") -> Background:
     name = name or host
+    options += "" if "--certs" in options else " --insecure"
     return Background(name, f"{before} kahuna-node --listen {host}:4870 --http {host}:4871 --http-serves all "
                             f"--election-timeout 1s --data-dir data-{name} {options}")
 
@@ -49,7 +50,7 @@ def every_command_works_through_one_node() -> None:
     def ask(words: str) -> str:
         return bash(cli(hosts[0], f"--certs certs/admin {words}"))
 
-    wait_until("the cluster is healthy", lambda: "healthy" in ask("status"))
+    wait_until("the cluster is healthy", lambda: "healthy" in ask("status || true"))
     for leader in "p1", "p2":
         ask(f"cluster transfer-leader 0 {leader}")
     ask("cluster drain p0 wait 1m")
@@ -62,7 +63,7 @@ def every_command_works_through_one_node() -> None:
     bash("kahuna-cli certs user ann")
     assert "permission_denied" in bash(cli(hosts[0], "--certs certs/ann user add ben || true"))
     nodes[1].kill()
-    wait_until("the dead node is noticed", lambda: "down: p1" in ask("status"))
+    wait_until("the dead node is noticed", lambda: "down: p1" in ask("status || true"))
     for one in nodes:
         one.kill()
 
@@ -76,7 +77,7 @@ def a_client_stays_with_its_installation() -> None:
     assert "--rejoin" not in nodes[0].said
     assert status(own[0])["identity"] != status(other[0])["identity"]
     sets = " ".join(f"-e 'set orders{number}/k 1'" for number in range(20))
-    assert "down: p2" in bash(f"{with_names('production', own)} {cli('p0', f'-e status {sets}')}")
+    assert "down: p2" in bash(f"{with_names('production', own)} {cli('p0', f'-e status {sets}')} || [ $? = 4 ]")
     assert bash(cli(other[0], "count")).startswith("0 ") and bash(cli(own[0], "count")).startswith("20 ")
     for one in nodes:
         one.kill()

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from programs import Programs
 from recipes import PATIENCE_SECONDS, blocks_under, isolate, use_programs
-from sites import SHARED_NAME, Background, Balancer, sites
+from sites import SHARED_NAME, Background, Balancer, set_up, sites, start_again
 
 
 def commands_under(page: str, heading: str, number: int = 0) -> str:
@@ -39,41 +39,37 @@ class Shell:
         await self._bash.communicate(b"exit\n")
 
 
-async def start_site(letter: str, net: str, certs: str) -> list[Background]:
-    command, members = commands_under("security.md", "Securing a new cluster", 2).replace("10.0.0.", net).split("--initial-cluster")
-    nodes = []
-    for number in "123":
-        name = letter + number
-        own = command.replace("n1", name).replace(f"{net}1", net + number)
-        own = own.replace("/etc/kahuna/certs", f"{certs}/{name}").replace("/var/lib/kahuna", f"data-{name}")
-        nodes.append(Background(name, f"{own} --initial-cluster {members.replace('n', letter)}"))
+async def ready(nodes: list[Background]) -> list[Background]:
     return [await asyncio.to_thread(node.says, " ready on ") for node in nodes]
+
+
+def lines_for_machines(said: str) -> list[str]:
+    return [line for line in said.splitlines() if line.startswith("ssh ")]
 
 
 async def main() -> None:
     shell, programs, balancer = Shell(), Programs(), Balancer("10.0.0.2")
     await shell.open()
-    await shell.run(commands_under("security.md", "Securing a new cluster").replace("10.0.0.3", f"10.0.0.3 also {SHARED_NAME}"))
-    first = await start_site("n", "10.0.0.", "certs")
-    await shell.run(commands_under("security.md", "Securing a new cluster", 3), "secured")
+    create, *setups, status = commands_under("installing.md", "Three machines").splitlines()
+    await shell.run(f"{create} also {SHARED_NAME}")
+    first = await ready([set_up(line) for line in setups])
+    await shell.run(status, "secured")
     await shell.run(commands_under("security.md", "Users and rights"), "granted")
     # The programs trust the standby's authority from their start.
-    await shell.run(commands_under("standby.md", "Addresses and certificates"))
+    for_standby = lines_for_machines(await shell.run(commands_under("standby.md", "Addresses and certificates")))
     await programs.start({"user": "shop", "password": Path("shop.secret").read_text().strip(), "ca": "public/ca.crt"})
     await programs.go_on()
 
-    await shell.run(f"kahuna-cli certs node n4=10.0.0.4 also {SHARED_NAME}")
-    advice = re.search(r"kahuna-node .*--data-dir \S+", await shell.run(commands_under("membership.md", "Adding a node")))[0]
-    own = re.sub(r"--(certs|data-dir) \S+", "", advice)
-    first.append(Background("n4", f"{own} --certs certs/n4 --data-dir data-n4 --http 10.0.0.4:4871"))
-    await asyncio.to_thread(first[-1].says, " ready on ")
-    await shell.run(commands_under("membership.md", "Adding a node"))
+    add, setup = commands_under("membership.md", "Adding a node").splitlines()
+    await shell.run(add, setup)
+    first += await ready([set_up(setup)])
+    await shell.run(add)
     await programs.go_on()
 
     await shell.run("mkdir backup\n" + commands_under("backup.md", "Making a backup"), "users and roles")
     await shell.run(commands_under("backup.md", "Testing a backup"), "1 key restored")
 
-    await start_site("s", "10.0.1.", "standby/certs")
+    await ready([set_up(line.replace("< ", "< standby/")) for line in for_standby])
     follower = Background("follower", commands_under("standby.md", "Setting up a standby"))
     await asyncio.to_thread(follower.says, "restored")
     # The revocation must not lock the follower out.
@@ -88,9 +84,11 @@ async def main() -> None:
 
     for node in first:
         node.kill()
-    for folder in Path().glob("data-n*"):
+    for folder in Path().glob("node-n*/data"):
         shutil.rmtree(folder)
-    await start_site("n", "10.0.0.", "certs")
+        folder.mkdir()
+        (folder / "invited").touch()
+    await ready([start_again(f"n{number}") for number in "123"])
     await shell.run(commands_under("standby.md", "Moving back") + "\nwait $!", "has moved to 10.0.0.1:4870")
     balancer.host = "10.0.0.3"
     await programs.go_on()

@@ -56,7 +56,7 @@ def use_programs() -> None:
     # A large disk would count as nearly full with 20 GiB free.
     os.environ.update(kept, PATH=path, KAHUNA_BIN=programs, KAHUNA_TEST_DISK_GIB="20")
     # A busy machine may pause a leader for longer than the default.
-    os.environ["KAHUNA_ELECTION_TIMEOUT"] = "1000"
+    os.environ["KAHUNA_ELECTION_TIMEOUT"] = "1s"
 
 
 def isolate() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -25,6 +26,7 @@ def sites() -> Iterator[None]:
     """Works in a new folder, and prints the ends of its logs after a failure."""
     with tempfile.TemporaryDirectory(prefix="kahuna-manual-", ignore_cleanup_errors=True) as folder:
         os.chdir(folder)
+        os.environ["HOME"] = folder
         bash(f"""ip address add 10.0.0.0/16 dev lo
                  echo '{SHARED_ADDRESS} {SHARED_NAME}' >hosts; mount --bind hosts /etc/hosts
                  echo 'hosts: files' >nsswitch; mount --bind nsswitch /etc/nsswitch.conf""")
@@ -56,6 +58,19 @@ class Background:
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
+
+
+def set_up(line: str, options: str = "") -> Background:
+    """Follows a line `ssh HOST sudo kahuna-node setup … < NAME.invitation` here. The node's files are in the folder node-NAME."""
+    found = re.fullmatch(r"ssh \S+ sudo kahuna-node setup(.*) < (\S+)\.invitation", line)
+    assert found, line
+    name = Path(found[2]).name
+    bash(f"kahuna-node setup node-{name} --no-start {found[1]} {options} < {found[2]}.invitation")
+    return start_again(name)
+
+
+def start_again(name: str, options: str = "") -> Background:
+    return Background(name, f"kahuna-node --config node-{name}/kahuna-node.conf {options}")
 
 
 class Balancer:

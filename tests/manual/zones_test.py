@@ -14,7 +14,9 @@ sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
 
 from cluster import open_log  # noqa: E402
 from recipes import SOURCE, bash, blocks_under, isolate, use_programs, wait_until  # noqa: E402
-from sites import Background, sites  # noqa: E402
+from sites import Background, set_up, sites, start_again  # noqa: E402
+
+CURL = "curl -s --cacert certs/admin/ca.crt --cert certs/admin/tls.crt --key certs/admin/tls.key"
 
 
 def ask(words: str) -> str:
@@ -30,7 +32,7 @@ def start(command: str) -> Background:
     """Runs a command that is meant for a machine of its own."""
     words = command.split()
     name, host = words[words.index("--node-id") + 1], words[words.index("--listen") + 1].split(":")[0]
-    return Background(name, f"{command.replace('--data-dir /var/lib/kahuna', '')} --data-dir data-{host} --http {host}:4871")
+    return Background(name, f"{command} --insecure --data-dir data-{host} --http {host}:4871")
 
 
 def zones_become(ending: str) -> None:
@@ -38,18 +40,18 @@ def zones_become(ending: str) -> None:
 
 
 def five_nodes_survive_a_zone() -> None:
-    settings, commands, status = blocks_under("zones.md", "Five nodes in three zones")
+    commands, status = blocks_under("zones.md", "Five nodes in three zones")
     timeout, leader_zone = blocks_under("zones.md", "Between regions")
-    Path("kahuna.conf").write_text(settings.text + timeout.text)
-    nodes = [start(command) for command in commands.text.splitlines()]
+    create, *setups = commands.text.splitlines()
+    bash(create)
+    nodes = [set_up(line, "--" + timeout.text.replace(" = ", " ").strip()) for line in setups]
     for node in nodes:
         node.says(" ready on ")
-    os.environ["KAHUNA_CONNECT"] = "10.0.3.1:4870"
     typed, shown = status.text.removeprefix("$ ").split("\n", 1)
     wait_until("status is as in the manual", lambda: bash(f"{typed} || true") == shown)
     assert " zone=c" in nodes[4].said
-    assert 'kahuna_peer_zone{node="n3",zone="b"} 1' in bash("curl -s 10.0.3.1:4871/metrics")
-    assert [member["zone"] for member in json.loads(bash("curl -s 10.0.3.1:4871/v1/cluster"))["members"]] == [*"aabbc"]
+    assert 'kahuna_peer_zone{node="n3",zone="b"} 1' in bash(f"{CURL} https://10.0.3.1:4871/metrics")
+    assert [member["zone"] for member in json.loads(bash(f"{CURL} https://10.0.3.1:4871/v1/cluster"))["members"]] == [*"aabbc"]
     assert [replica["zone"] for replica in ask_json("describe partition 3")["replicas"]] == [*"aabbc"]
     assert "\nn5: " in ask("describe partition 3 verbose") and "\nn5: " not in ask("describe partition 3")
 
@@ -62,15 +64,17 @@ def five_nodes_survive_a_zone() -> None:
     zones_become("; b, c must not fail")
     assert "\ndown zones   a\n" in ask("status")
 
-    nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", " --former-zone a")).says(" ready on ")
+    bash("sed -i /^zone/d node-n2/kahuna-node.conf")
+    nodes[1] = start_again("n2", "--former-zone a").says(" ready on ")
     zones_become("n2 has no zone, so start each node with --zone")
     nodes[1].kill()
-    nodes[1] = start(commands.text.splitlines()[1]).says(" ready on ")
+    nodes[1] = start_again("n2", "--zone a").says(" ready on ")
     zones_become("; b must not fail")
-    nodes[0] = start(ask_json("cluster replace n1 n6=10.0.1.3:4870")["start"]).says(" ready on ")
+    nodes[0] = set_up(ask_json("cluster replace n1 n6=10.0.1.3")["start"]).says(" ready on ")
     zones_become("a (n2, n6), b (n3, n4), c (n5); any one zone may fail")
     for node in nodes:
         node.kill()
+    Path(".config/kahuna/profile.json").unlink()
 
 
 def growing_never_spreads_the_data() -> None:

@@ -245,6 +245,8 @@ class Kahuna(Cluster):
         addresses = [f"{self.network.host(i + 1)}:{self.first_port + 2 * i}" for i in range(self.nodes)]
         members = ",".join(f"n{i}={address}" for i, address in enumerate(addresses, 1))
         serves = ["--http-serves", "all"] if self.http and not self.network.is_loopback else []
+        if not self.network.is_loopback and "--certs" not in self.arguments_of("n1"):
+            serves.append("--insecure")
         for i, address in enumerate(addresses, 1):
             self.spawn(i, [f"{self.build}/bin/kahuna-node", "--node-id", f"n{i}", "--listen", address, "--initial-cluster", members,
                            "--data-dir", f"{self.directory}/n{i}", "--http", self.http_address(i), *serves, *self.arguments_of(f"n{i}")])

@@ -23,7 +23,9 @@ add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp
   ${PROJECT_SOURCE_DIR}/client/cluster_overview.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/cluster_verdict.cpp
   ${PROJECT_SOURCE_DIR}/client/internal/client_core.cpp ${PROJECT_SOURCE_DIR}/client/internal/client_identity.cpp
-  ${PROJECT_SOURCE_DIR}/client/internal/replica_choice.cpp
+  ${PROJECT_SOURCE_DIR}/client/internal/replica_choice.cpp ${PROJECT_SOURCE_DIR}/client/prefix_reading.cpp
+  ${PROJECT_SOURCE_DIR}/client/client_channel.cpp ${PROJECT_SOURCE_DIR}/client/process_mark.cpp
+  ${PROJECT_SOURCE_DIR}/client/internal/callbacks.cpp
   # Likewise of `cluster move`.
   ${PROJECT_SOURCE_DIR}/cli/transfer/move_steps.cpp ${PROJECT_SOURCE_DIR}/client/shell/cluster_mode.cpp
   ${PROJECT_SOURCE_DIR}/client/shell/standby.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/escape_text.cpp

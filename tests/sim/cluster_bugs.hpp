@@ -83,6 +83,8 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"mode.write_after_answer", "a partition takes writes after it has answered that it is read-only", "operator modes"},
     {"mode.lost_with_leader", "a new leader does not know that its partition is read-only", "operator modes"},
     {"history.new_leader_collects", "a new leader removes history that is being read", "coordination watches revisions=2 rules=0 full_disks=0"},
+    {"list.partitions_read_apart", "a scan reads each partition at a moment of its own", "fixed plain append_clients=4 partitions=3 snapshots=2"},
+    {"history.former_expiry_not_kept", "an extension notes a wrong former expiry", "fixed coordination=0 backups"},
     {"changes.extension_not_listed", "a backup is not told of an extension", "fixed coordination=0 backups"},
     {"version.session_forgotten", "a version does not say that it belongs to a session", "fixed coordination=0 backups"},
     {"watch.group_cut", "a watch is told of a commit in part", "coordination watches"},

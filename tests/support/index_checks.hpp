@@ -79,7 +79,7 @@ inline std::string fault_of_index(const kv::partition_store& store) {
     return true;
   });
   if (damage) return damage->message;
-  for (const auto& [key, version] : newest)
+  for (const auto& [key, version, replaced] : newest)
     if (auto fault = fault_of_lookup(store, key, version); !fault.empty()) return fault;
   const auto number = store.applied_index().value;
   const auto now = store.applied_stamp();

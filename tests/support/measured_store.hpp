@@ -17,7 +17,8 @@ struct measured_store final : persistence::ordered_store {
     return memory.cursor(f, std::move(range), how, steps);
   }
   std::optional<error> flush() override { return memory.flush(); }
-  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
+  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges, family of) const override {
+    if (of != family::main) return 0;
     if (++measurements != missed_measurement) return 1'000 * ranges.size();
     persistence::current_attempt()->missed.emplace_back([] {});
     return 0;

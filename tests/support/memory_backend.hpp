@@ -70,6 +70,10 @@ class memory_backend final : public ports::original::backend {
     done(std::move(told));
   }
 
+  void read_clock_of(const std::vector<std::string>&, std::function<void(result<timestamp>)> done) override {
+    done(next_stamp());
+  }
+
   // In batches of three keys.
   ports::original::key_batches list(client::list_query what) override {
     ++asked;

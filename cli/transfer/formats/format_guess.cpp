@@ -69,16 +69,18 @@ bool begins_json_lines(std::string_view line) {
   return (fields->find("key") != nullptr || fields->find("key_base64") != nullptr) && !is_of_etcd(*fields);
 }
 
-std::optional<std::string> remark_on_last_line(std::string_view last_line, bool is_alone, const reading_options& options) {
+std::optional<std::string> remark_on_only_line(std::string_view line, const reading_options& options) {
+  const auto found = read_key_line(line, options.left_out).value_or(std::nullopt);
+  if (!found || found->mark || found->unknown.empty()) return std::nullopt;
+  return "the file is read as one JSON line, which gives one key; to make a key of each field instead, add: format json";
+}
+
+bool is_unfinished_export(std::string_view last_line, const reading_options& options) {
   const auto found = read_key_line(last_line, options.left_out).value_or(std::nullopt);
-  if (!found || found->mark) return std::nullopt;
-  if (is_alone && !found->unknown.empty())
-    return "the file is read as one JSON line, which gives one key; to make a key of each field instead, add: format json";
+  if (!found || found->mark) return false;
   const auto read = json::read_elements(last_line);
   const auto& fields = std::get<json::element_list>(read);
-  if (fields.find("revision") == nullptr || fields.find("modified") == nullptr) return std::nullopt;
-  return "the lines look like an export, but lack its closing mark, so the file is cut off, has only selected keys, or is from "
-         "an older release; if you need all keys, compare their number with the one that the export reported";
+  return fields.find("revision") != nullptr && fields.find("modified") != nullptr;
 }
 
 bool has_env_name(std::string_view path) {

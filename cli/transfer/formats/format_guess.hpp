@@ -12,9 +12,11 @@ namespace kahuna::cli::formats {
 // Whether a file is meant as JSON lines, judged by its first line that is not blank.
 bool begins_json_lines(std::string_view line);
 
-// Returns a remark on a file of JSON lines that was read to its end, or nothing. `last_line` is the last one with a key.
-// `is_alone`: the file has no other, and its format was guessed.
-std::optional<std::string> remark_on_last_line(std::string_view last_line, bool is_alone, const reading_options& options);
+// Returns a remark on a file whose only line was taken for a JSON line, or nothing.
+std::optional<std::string> remark_on_only_line(std::string_view line, const reading_options& options);
+
+// Whether the last line with a key is one of an export, and lacks the mark with which an export ends.
+bool is_unfinished_export(std::string_view last_line, const reading_options& options);
 
 // Whether the file's name says that it is a .env file.
 bool has_env_name(std::string_view path);

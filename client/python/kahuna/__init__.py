@@ -35,7 +35,6 @@ from .errors import (
     ScriptError,
     ScriptFailed,
     ScriptThrown,
-    ScriptWarning,
     Unauthenticated,
     Unavailable,
 )
@@ -68,7 +67,6 @@ __all__ = [
     "ScriptError",
     "ScriptFailed",
     "ScriptThrown",
-    "ScriptWarning",
     "Session",
     "SessionState",
     "Transaction",

@@ -18,21 +18,11 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
     """A node closes a connection that is not read for 10 s, and nodes die. The list then goes on from its last key, as of its moment."""
     seconds, pauses = core.seconds(timeout), Pauses(core.transport)
     query = {"bucket": None, "reverse": None, "limit": None, "as_of": None, "etcd": None, **query}
-    # Only a list over many buckets is not promised to show one moment.
-    needs_moment = query["as_of"] is not None or query["bucket"] is not None
-    if not needs_moment and not query["ephemeral"] and not query["etcd"]:
-        query["as_of"] = "now"
     failing_since: float | None = None
     moment = None
     while True:
-        try:
-            request = Request("GET", "/v1/keys", ("found",), query, {"Accept": "application/x-ndjson"}, read_ahead=READ_AHEAD)
-            reply = await core.ask(request, seconds if failing_since is None else failing_since + seconds - now())
-        except (errors.InvalidArgument, errors.HistoryCollected):
-            if needs_moment or moment is None or query["as_of"] is None:
-                raise
-            query["as_of"] = None  # the moment is no longer in history
-            continue
+        request = Request("GET", "/v1/keys", ("found",), query, {"Accept": "application/x-ndjson"}, read_ahead=READ_AHEAD)
+        reply = await core.ask(request, seconds if failing_since is None else failing_since + seconds - now())
         if "kahuna-as-of" in reply.response.head:
             query["as_of"] = moment = reply.response.head["kahuna-as-of"]
         try:
@@ -52,7 +42,7 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
         except (OSError, *TRANSIENT) as broken:
             failing_since = failing_since or now()
             # A moment such as "5m" would be another one in the next request.
-            is_moment_lost = needs_moment and not query["ephemeral"] and moment is None and not str(query["as_of"] or 0).isdigit()
+            is_moment_lost = not query["ephemeral"] and moment is None and not str(query["as_of"] or 0).isdigit()
             if is_moment_lost or now() >= failing_since + seconds:
                 kind = errors.Overloaded if isinstance(broken, errors.Overloaded) else errors.Unavailable
                 raise kind(f"the list was cut off: {broken}; read it again") from broken

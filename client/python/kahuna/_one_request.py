@@ -10,7 +10,6 @@ from . import errors
 from ._arguments import Value, put_bytes, to_bytes
 from ._attempt import transaction_request
 from ._core import Core, node_timeout
-from ._remarks import show_remarks
 from ._requests import Answer, Effect, Identity, Request, unix_ms
 from ._transport import Pauses, now
 from .answers import text_in
@@ -90,12 +89,7 @@ async def run_script(core: Core, text: str, parameters: ScriptParameters | None,
     def make(_: float) -> Request:
         return Request("POST", "/v1/script", ("committed", "rolled back", "thrown"), effect=Effect.REPEATABLE).with_json(body)
 
-    try:
-        answer = await until_not_aborted(core, make, timeout)
-    except errors.ScriptError as error:
-        show_remarks(error.answer)
-        raise
-    show_remarks(answer)
+    answer = await until_not_aborted(core, make, timeout)
     if answer["status"] == "thrown":
         raise errors.ScriptThrown(f"line {answer['line']}, column {answer['column']}: {text_in(answer, 'message')}", answer=answer)
     result = WRITE_IS_DONE.get(answer.get("result_status", ""), value_of(answer.get("result")))

@@ -83,10 +83,6 @@ class ScriptThrown(ScriptError):
     code = "thrown"
 
 
-class ScriptWarning(UserWarning):
-    """A script without STRICT has a misleading form. It was run all the same."""
-
-
 class RolledBack(KahunaError):
     """The script has run ROLLBACK, or has left BEGIN without COMMIT."""
 

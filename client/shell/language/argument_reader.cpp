@@ -34,15 +34,8 @@ bool is_before_2000(const moment& when) {
 
 bool is_time_with_unit(std::string_view text) { return parse_duration_ms(text) && !is_whole_number(text); }
 
-std::string doubt_about_bare_time(std::string_view text) {
-  const auto ms = parse_whole<std::uint64_t>(text);
-  if (!ms || *ms == 0) return {};
-  return std::string(text) + " has no unit, so it is read as milliseconds (" + format_duration(*ms) +
-         "); if you meant something else, add a unit such as s, h or d";
-}
-
-argument_reader::argument_reader(std::string_view line, std::uint64_t now_ms)
-    : now_ms_(now_ms), lexer_(line), before_(lexer_), here_(lexer_.next()) {}
+argument_reader::argument_reader(std::string_view line, std::uint64_t now_ms, line_author author)
+    : now_ms_(now_ms), author_(author), lexer_(line), before_(lexer_), here_(lexer_.next()) {}
 
 bool argument_reader::is_keyword(std::string_view keyword) const {
   return here_.kind == token_kind::word && here_.text.size() == keyword.size() && to_lower(here_.text) == keyword;
@@ -124,6 +117,8 @@ bool argument_reader::fail_expecting_time(std::string_view what) {
 
 bool argument_reader::take_time(std::string_view what, std::int64_t& ms, std::int64_t low, std::int64_t high) {
   const auto text = time_text();
+  if (const auto why = author_ == line_author::person ? why_unit_is_needed(text) : std::nullopt)
+    return fail(here_.column, "the time " + text + ' ' + *why);
   if (is_whole_number(text)) return take_number(what, ms, low, high);
   const auto parsed = parse_duration_ms(text);
   if (!parsed) return fail_expecting_time(what);

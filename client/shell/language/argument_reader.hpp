@@ -28,13 +28,13 @@ inline constexpr std::string_view before_2000_words = "this moment is before 200
 
 // Whether the text is a time such as 14d, rather than a bare number or a name.
 bool is_time_with_unit(std::string_view text);
-// Says how a positive number without a unit is read as a time. Returns "" for any other text.
-std::string doubt_about_bare_time(std::string_view text);
 
 class argument_reader {
  public:
   // `line` must outlive this. `now_ms`: the Unix time to which "5m ago" refers.
-  argument_reader(std::string_view line, std::uint64_t now_ms);
+  argument_reader(std::string_view line, std::uint64_t now_ms, line_author author = line_author::person);
+
+  line_author author() const { return author_; }
 
   const token& here() const { return here_; }
   bool is_at_end() const { return here_.kind == token_kind::end; }
@@ -57,7 +57,7 @@ class argument_reader {
   static constexpr std::int64_t lowest = std::numeric_limits<std::int64_t>::min();
   static constexpr std::int64_t highest = std::numeric_limits<std::int64_t>::max();
   bool take_number(std::string_view what, std::int64_t& number, std::int64_t low = lowest, std::int64_t high = highest);
-  // Takes milliseconds, or a time with units.
+  // Takes a time with units, or milliseconds unless a person may have meant seconds.
   bool take_time(std::string_view what, std::int64_t& ms, std::int64_t low = lowest, std::int64_t high = highest);
   bool take_moment(moment& when);
 
@@ -79,6 +79,7 @@ class argument_reader {
   bool is_unit_next() const;
 
   std::uint64_t now_ms_;
+  line_author author_;
   lexer lexer_;
   lexer before_;  // the state before here_ was read
   token here_;

@@ -89,7 +89,8 @@ bool take_excepted(argument_reader& in, command_draft& draft) {
     if (!in.is_keyword("prefix")) return false;
     const auto next = in.next();
     const auto word = next.kind == token_kind::word ? to_lower(next.text) : "";
-    return next.kind != token_kind::end && word != "yes" && word != "shown" && word != "except" && word != "nx";
+    return next.kind != token_kind::end && word != "yes" && word != "preview" && word != "shown" && word != "except" &&
+           word != "nx";
   };
   for (bool has_more = true; has_more; has_more = in.skip("except")) {
     const bool is_taken = is_prefix() && in.skip("prefix") ? in.take_text("a prefix", command.excepted_prefixes.emplace_back())
@@ -119,18 +120,17 @@ argument_taker node(std::string operator_command::* field) {
 
 argument_taker member(std::string operator_command::* field) {
   return [field](argument_reader& in, command_draft& draft) {
-    constexpr std::string_view form = "NODE=HOST:PORT";
+    constexpr std::string_view form = "NODE=HOST[:PORT]";
     const auto column = in.here().column;
     std::string written;
     if (!in.take_raw(form, written)) return false;
     const auto equals = written.find('=');
-    const auto colon = written.rfind(':');
-    if (equals == std::string::npos || equals == 0 || colon == std::string::npos || colon <= equals + 1)
+    if (equals == std::string::npos || equals == 0 || equals + 1 == written.size() || written[equals + 1] == ':')
       return in.fail(column, "expected " + std::string(form) + ", found " + shown_raw(written));
     auto& command = command_in<operator_command>(draft);
     auto& name = command.*field;
     name = written.substr(0, equals);
-    command.address = written.substr(equals + 1);
+    command.address = routing::with_usual_port(written.substr(equals + 1));
     if (!routing::is_node_name(name))
       return in.fail(column, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not " + shown_raw(name));
     return check_address(in, command.address, written, column, equals + 1);
@@ -152,14 +152,12 @@ bool take_mode(argument_reader& in, command_draft& draft) {
 
 namespace {
 
-bool take_age_limit(argument_reader& in, std::string_view form, std::int64_t least_ms, std::uint64_t& age_ms,
-                    std::vector<std::string>& doubts) {
+bool take_age_limit(argument_reader& in, std::string_view form, std::int64_t least_ms, std::uint64_t& age_ms) {
   const auto text = in.time_text();
-  if (const auto doubt = doubt_age_limit(text, "revisions")) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
+  if (const auto why = why_age_needs_unit(text)) return in.fail(in.here().column, "the time " + shown(text) + ' ' + *why);
   const auto time_ms = parse_duration_ms(text);
   if (!time_ms || *time_ms < least_ms) return in.fail_expecting_time(form);
   age_ms = static_cast<std::uint64_t>(*time_ms);
-  if (auto doubt = doubt_about_bare_time(text); !doubt.empty()) doubts.push_back(std::move(doubt));
   in.skip_time();
   return true;
 }
@@ -172,12 +170,11 @@ bool is_prefix_missing(const argument_reader& in) {
   return in.is_keyword("forever") || is_time_with_unit(in.here().text);
 }
 
-std::string as_argument(const std::string& text) { return is_bare_word(text) ? text : quote(text); }
-
 // Says what was probably meant by a prefix that names a setting or has a wildcard. Returns "" for any other prefix.
-std::string doubt_about_rule_prefix(const std::string& prefix) {
-  const auto word = to_lower(prefix);
-  const auto taken = shown_raw(prefix) + " is taken for a prefix; for the keys without a rule, write: cluster set ";
+std::string doubt_about_rule_prefix(const std::string& prefix, bool is_quoted) {
+  const auto word = is_quoted ? "" : to_lower(prefix);
+  const auto taken =
+      "to use " + shown_raw(prefix) + " as a prefix, put it in quotes; for the keys without a rule, write: cluster set ";
   if (word == "age" || word == "max-age") return taken + "history-max-age TIME";
   if (word == "revisions" || word == "max-revisions") return taken + "history-max-revisions N";
   if (!prefix.ends_with('*')) return {};
@@ -189,10 +186,9 @@ std::string doubt_about_rule_prefix(const std::string& prefix) {
 // Returns advice on a prefix that has no time after it, from a semicolon on, or "".
 std::string advice_on_lone_prefix(const std::string& prefix) {
   const auto word = to_lower(prefix);
-  const bool is_unlimited = word == "forever" || word == "off";
-  if (is_unlimited || is_time_with_unit(prefix))
+  if (word == "forever" || word == "off" || is_time_with_unit(prefix))
     return "; " + shown_raw(prefix) + " is taken for the prefix, so name a prefix before it, or for the keys without a rule " +
-           "write: cluster set history-max-age " + (is_unlimited ? "off" : shown_raw(prefix));
+           "write: cluster set history-max-age " + shown_raw(prefix);
   if (!prefix.contains(' ')) return {};
   return "; all of " + quote(prefix) + " is taken for the prefix, so put the time outside of the quotes";
 }
@@ -201,9 +197,19 @@ std::string advice_on_lone_prefix(const std::string& prefix) {
 
 // For both limits, 0 and "off" mean no limit.
 bool take_history_age(argument_reader& in, command_draft& draft) {
-  auto& command = command_in<operator_command>(draft);
-  auto& age_ms = command.history.age_ms_max.emplace(0);
-  return in.skip("off") || take_age_limit(in, "a time such as 30d, or off", 0, age_ms, command.doubts);
+  auto& history = command_in<operator_command>(draft).history;
+  auto& age_ms = history.age_ms_max.emplace(0);
+  if (in.is_keyword("forever")) history.may_give_way = false;
+  return in.skip("off") || in.skip("forever") || take_age_limit(in, "a time such as 30d, forever or off", 0, age_ms);
+}
+
+bool let_history_give_way(argument_reader&, command_draft& draft) {
+  auto& history = command_in<operator_command>(draft).history;
+  if (history.rules.empty())
+    history.may_give_way = true;
+  else
+    history.rules.back().may_give_way = true;
+  return true;
 }
 
 bool take_history_revisions(argument_reader& in, command_draft& draft) {
@@ -220,22 +226,19 @@ bool take_history_rule(argument_reader& in, command_draft& draft) {
   std::string prefix;
   if (is_prefix_missing(in))
     return in.fail_expecting("a prefix", "; if that is the prefix, put it in quotes, or write forever after it");
+  const bool is_quoted = in.here().kind == token_kind::quoted;
   if (!in.take_text("a prefix", prefix)) return false;
   if (auto why = routing::why_no_rule_prefix(prefix)) return in.fail(column, std::move(*why));
-  const auto doubt = doubt_about_rule_prefix(prefix);
-  if (!doubt.empty()) command.doubts.push_back(doubt);
   if (in.skip("off")) {
     command.removed_rule = std::move(prefix);
     return in.is_at_end() || in.fail_expecting("end of line", "; off removes the rule, and forever keeps all history");
   }
+  if (auto doubt = doubt_about_rule_prefix(prefix, is_quoted); !doubt.empty()) return in.fail(column, std::move(doubt));
   auto& rule = command.history.rules.emplace_back();
   rule.prefix = std::move(prefix);
-  if (!doubt.empty())
-    command.doubts.push_back("to remove this rule again: cluster set history " + as_argument(rule.prefix) + " off");
   if (in.skip("forever") || in.is_keyword("revisions")) return true;
   // A time of 0 could be meant as no history, or as no limit.
-  if (take_age_limit(in, "a time such as 1h, forever, revisions N or off", 1, rule.age_ms_max, command.doubts)) return true;
-  if (!doubt.empty()) return in.fail(column, doubt);
+  if (take_age_limit(in, "a time such as 1h, forever, revisions N or off", 1, rule.age_ms_max)) return true;
   const bool is_time_missing = in.is_at_end() || in.is_keyword("no");
   return is_time_missing && in.fail(in.failure().column, in.failure().message + advice_on_lone_prefix(rule.prefix));
 }

@@ -128,6 +128,7 @@ bool take_history_revisions(argument_reader& in, command_draft& draft);
 // Takes the prefix of a rule of history, and its time. The other two add their options to that rule.
 bool take_history_rule(argument_reader& in, command_draft& draft);
 bool take_rule_revisions(argument_reader& in, command_draft& draft);
+bool let_history_give_way(argument_reader& in, command_draft& draft);
 bool omit_rule_from_backups(argument_reader& in, command_draft& draft);
 bool take_leader_choice(argument_reader& in, command_draft& draft);
 bool take_leader_zone(argument_reader& in, command_draft& draft);

@@ -118,7 +118,7 @@ parsed_input parse_words(const std::vector<std::string>& words) {
       return kv::syntax_error{1, "any word after " + row->name + " may be a key; write \"" + name + "\" as one word"};
   }
   const auto line = line_of_words(words);
-  auto parsed = parse_input(line);
+  auto parsed = parse_input(line, unix_now_ms(), line_author::program);
   if (auto* wrong = std::get_if<kv::syntax_error>(&parsed)) wrong->message = in_plain_words(*wrong, line);
   return parsed;
 }

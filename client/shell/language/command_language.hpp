@@ -91,7 +91,10 @@ struct ttl_command {
   friend bool operator==(const ttl_command&, const ttl_command&) = default;
 };
 
-// Reads or deletes several keys, each by itself.
+// Whether the argument of `get by prefix` is the name of a bucket, as in the original. Otherwise all keys with that prefix are meant.
+inline bool names_bucket(std::string_view prefix) { return !prefix.empty() && !prefix.ends_with('/'); }
+
+// Reads several keys as of one moment, or deletes each by itself.
 struct several_keys_command {
   std::vector<std::string> keys{};
   durability space = durability::persistent;
@@ -134,6 +137,7 @@ struct undo_command {
   std::vector<std::string> excepted{};  // keys that stay as they are
   std::vector<std::string> excepted_prefixes{};
   bool if_absent = false;  // keys that exist now stay as they are
+  bool is_preview = false;  // only the differences are wanted
 
   friend bool operator==(const undo_command&, const undo_command&) = default;
 };
@@ -257,11 +261,8 @@ struct statement {
   std::string op_name;             // the command without its arguments, in lower case: "eset", "get by prefix"
   std::optional<std::string> key;  // none but for operations on one key
   command what;
-  std::string doubt{};             // what was perhaps meant otherwise, as a sentence; no part of what is asked
 
-  friend bool operator==(const statement& a, const statement& b) {
-    return a.op_name == b.op_name && a.key == b.key && a.what == b.what;
-  }
+  friend bool operator==(const statement&, const statement&) = default;
 };
 
 struct syntax_error {

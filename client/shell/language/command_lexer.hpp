@@ -9,6 +9,9 @@
 
 namespace kahuna::shell {
 
+// A program's numbers are computed, so none of them is taken for a slip.
+enum class line_author : std::uint8_t { person, program };
+
 enum class token_kind : std::uint8_t { word, quoted, equals, end, bad };
 
 struct token {

@@ -15,7 +15,7 @@ namespace {
 using group = command_group;
 using options = std::vector<command_option>;
 
-constexpr std::string_view expiry = "an expiry, such as 60s, 5m or 60000 (milliseconds)";
+constexpr std::string_view expiry = "an expiry, such as 500ms, 60s or 5m";
 constexpr std::string_view some_time = "a time, such as 30s";
 constexpr std::string_view revision = "a revision";
 constexpr std::string_view whole_number = "a whole number";
@@ -42,12 +42,12 @@ command_option as_of(std::string_view summary, std::vector<std::string_view> exc
 }
 constexpr std::string_view as_it_was = "read the state at this moment: 5m (ago), 2026-12-22T02:43:00Z, a timestamp, or now";
 
-options page(std::string_view as_of_summary = as_it_was) {
+options page() {
   return {{"limit", "N", "list at most N keys", number(&kv::list_command::limit, "a limit", 1, u32_max)},
           {"after", "KEY", "list only the keys after KEY", text(&kv::list_command::after, "a key")},
           {"before", "KEY", "list only the keys before KEY", text(&kv::list_command::before, "a key")},
           {"reverse", "", "list the greatest key first", flag(&kv::list_command::is_reversed)},
-          as_of(as_of_summary)};
+          as_of(as_it_was)};
 }
 
 template <class Request>
@@ -60,7 +60,7 @@ options set_options() {
   options all{{"nx", "", "only if the key is absent", flag(&kv::set_request::if_absent), {"xx"}},
               {"xx", "", "only if the key exists", flag(&kv::set_request::if_present), {"nx"}}};
   for (auto& condition : conditions<kv::set_request>("only if the revision is REVISION; -1 means that the key is absent")) all.push_back(std::move(condition));
-  all.push_back({"ex", "TIME", "let the key expire after this time, such as 60s, 5m, 12h or 7d; a number without a unit means milliseconds",
+  all.push_back({"ex", "TIME", "let the key expire after this time, such as 500ms, 60s, 5m, 12h or 7d",
                  time(&kv::set_request::expires, expiry), {"session"}});
   all.push_back({"session", "", "delete the key when this shell exits or its session expires", attach_to_session, {"ex"}});
   for (auto& option : all) option.is_judged_by_nodes = true;
@@ -70,7 +70,8 @@ options set_options() {
 options confirmation() { return {{"yes", "", "do not ask for confirmation", flag(&kv::delete_many_command::is_confirmed)}}; }
 
 options undo_confirmation() {
-  return {{"yes", "", "do not ask for confirmation", flag(&kv::undo_command::is_confirmed)},
+  return {{"yes", "", "do not ask for confirmation", flag(&kv::undo_command::is_confirmed), {"preview"}},
+          {"preview", "", "only show the differences", flag(&kv::undo_command::is_preview), {"yes"}},
           {"shown", "MOMENT", "write only the differences that an earlier answer showed; MOMENT is the \"as_of\" of that answer", take_shown},
           {"nx", "", "restore only the keys that are absent now; change and delete none", flag(&kv::undo_command::if_absent)},
           {"except", "KEY", "leave this key as it is, or with except prefix PREFIX these keys; write except before each", take_excepted}};
@@ -119,6 +120,7 @@ std::vector<command_row> make_table() {
   const command_argument prefix{"[PREFIX]", text(&kv::list_command::prefix_or_bucket, "a prefix")};
   const command_argument bucket{"BUCKET", text(&kv::list_command::prefix_or_bucket, "a bucket")};
   const command_argument parameters{"[NAME=VALUE...]", take_script_parameters};
+  const command_option or_less{"or less", "", "give up older history when the disks are nearly full, instead of refusing writes", let_history_give_way};
   const command_argument partition{"N", number(&operator_command::partition, "the number of a partition", 0, u32_max)};
   return {
       {"set", group::keys, blank(kv::set_request{}), {{"KEY", key(&kv::set_request::key)}, {"VALUE", value(&kv::set_request::value)}}, set_options(),
@@ -155,11 +157,11 @@ std::vector<command_row> make_table() {
       {"get by bucket", group::lists, blank(kv::list_command{}), {bucket}, page(), "list the keys of a bucket, as one consistent read",
        "get by bucket services/auth limit 100", true},
       {"get by prefix", group::lists, blank(kv::list_command{}), {{"BUCKET", text(&kv::list_command::prefix_or_bucket, "a prefix")}}, page(),
-       "another name for get by bucket, so it takes a bucket; to list all keys with a prefix, use scan by prefix", "get by prefix services/auth",
+       "the same as get by bucket, or as scan by prefix if the name ends with a slash", "get by prefix services/auth",
        true, false},
       {"scan by prefix", group::lists, blank(kv::list_command{.is_scan = true}), {{"PREFIX", text(&kv::list_command::prefix_or_bucket, "a prefix")}},
-       page("read one snapshot at this moment; without this option, each partition is read at its own moment"),
-       "list the keys that start with PREFIX, with their values; \"\" matches all keys", "scan by prefix services/ as of now", true},
+       page(),
+       "list the keys that start with PREFIX, with their values, as one consistent read; \"\" matches all keys", "scan by prefix services/", true},
       {"delete by bucket", group::lists, blank(kv::delete_many_command{.is_bucket = true}),
        {{"BUCKET", text(&kv::delete_many_command::prefix_or_bucket, "a bucket")}}, confirmation(), "delete all keys of a bucket",
        "delete by bucket services/auth", true},
@@ -175,7 +177,7 @@ std::vector<command_row> make_table() {
       {"begin", group::transactions, blank(kv::begin_command{}), {},
        {{"locking=", "optimistic|pessimistic", "choose how conflicts are handled (default: pessimistic)", take_locking, {}, {"optimistic", "pessimistic"}},
         {"timeout=", "TIME", "abort the transaction after this time (default: 5s)",
-         time(&kv::begin_command::timeout_ms, "a time, such as 5s or 5000 (milliseconds)", 1, kv::transaction_timeout_ms_max)},
+         time(&kv::begin_command::timeout_ms, "a time, such as 5s", 1, kv::transaction_timeout_ms_max)},
         as_of("only read, from a snapshot at this moment: 5m (ago), a date, a timestamp, or now")},
        "begin a transaction", "begin locking=optimistic"},
       {"commit", group::transactions, blank(kv::commit_step{}), {}, {}, "commit the transaction"},
@@ -240,22 +242,23 @@ std::vector<command_row> make_table() {
        {{"wait", "TIME", "wait this long until there is a quorum without the node (default: try once)",
          time(&operator_command::wait_ms, some_time, 0, patience_ms_max)}},
        "move all leaders away from a node until it restarts, so that it can be stopped safely", "cluster drain n2 wait 10m"},
-      {"cluster add", group::operators, blank(inspection::add), {{"NODE=HOST:PORT", member(&operator_command::node)}}, {},
-       "add a node, which you then start with --join", "cluster add n4=10.0.0.4:4870"},
+      {"cluster add", group::operators, blank(inspection::add), {{"NODE=HOST[:PORT]", member(&operator_command::node)}}, {},
+       "add a node, and tell how to start it", "cluster add n4=10.0.0.4"},
       {"cluster remove", group::operators, blank(inspection::remove), {{"NODE", node(&operator_command::node)}}, {},
        "move a node's replicas to the other nodes, and remove it", "cluster remove n2"},
       {"cluster replace", group::operators, blank(inspection::replace),
-       {{"NODE", node(&operator_command::node)}, {"NODE=HOST:PORT", member(&operator_command::by)}}, {},
-       "add a new node, and remove the old one once the new one has its data", "cluster replace n2 n4=10.0.0.4:4870"},
+       {{"NODE", node(&operator_command::node)}, {"NODE=HOST[:PORT]", member(&operator_command::by)}}, {},
+       "add a new node, and remove the old one once the new one has its data", "cluster replace n2 n4=10.0.0.4"},
       {"cluster address", group::operators, blank(inspection::address), {{"NODE", node(&operator_command::node)}, {"HOST:PORT", take_address}}, {},
        "change the address of a node", "cluster address n2 10.0.0.5:4870"},
       {"cluster set", group::operators, blank(inspection::settings), {}, {}, "show the settings of the cluster"},
       {"cluster set history", group::operators, blank(inspection::set, "cluster set"), {{"PREFIX", take_history_rule}, {"TIME|forever|off"}},
-       {{"revisions", "N", "keep at most N revisions of each key; this may also stand in place of the time", take_rule_revisions},
+       {or_less,
+        {"revisions", "N", "keep at most N revisions of each key; this may also stand in place of the time", take_rule_revisions},
         {"no backups", "", "leave these keys out of backups, and so out of a standby", omit_rule_from_backups}},
        "set how long the keys with this prefix keep their history; this replaces the prefix's whole rule, and off removes it", "cluster set history sessions/ 1h"},
-      {"cluster set history-max-age", group::operators, blank(inspection::set, "cluster set"), {{"TIME", take_history_age}}, {},
-       "set how long keys without a rule keep their old revisions; off keeps them forever", "cluster set history-max-age 30d"},
+      {"cluster set history-max-age", group::operators, blank(inspection::set, "cluster set"), {{"TIME|forever|off", take_history_age}}, {or_less},
+       "set how long keys without a rule keep their old revisions; off keeps them as long as the disks allow", "cluster set history-max-age 30d"},
       {"cluster set history-max-revisions", group::operators, blank(inspection::set, "cluster set"), {{"N", take_history_revisions}}, {},
        "set how many revisions each key without a rule keeps; off keeps all", "cluster set history-max-revisions 100"},
       {"cluster set leaders", group::operators, blank(inspection::set, "cluster set"), {{"auto|spread|gather", take_leader_choice}}, {},

@@ -20,7 +20,6 @@ class argument_reader;
 struct command_draft {
   std::optional<std::string> key{};  // of a statement on one key
   std::variant<std::monostate, kv::command, operator_command, access_order, shell_command> what{};
-  std::string doubt{};  // as in kv::statement
 };
 
 // Takes the next argument from the line into the draft (argument_setters.hpp). False: the reader says what is wrong.

@@ -33,7 +33,7 @@ constexpr auto topic_rows = std::to_array<help_topic_row>({
      "front of a command to use those keys. import can copy a running etcd."},
     {"expiry", "expire expiration", "start/concepts.html#expiry",
      "The option ex of set gives a key an expiry, extend changes it, and ttl shows it. Write the time with a unit, as in "
-     "60s, because a plain number means milliseconds."},
+     "60s or 500ms."},
     {"failures", "quorum damage corruption recovery rejoin", "operate/failures.html",
      "A partition serves as long as a majority of its replicas is up, and a node that returns catches up by itself. "
      "status says how many more nodes may fail. A node that has lost its data must be started with --rejoin."},
@@ -70,12 +70,12 @@ constexpr auto topic_rows = std::to_array<help_topic_row>({
      "checkout, scripts/manual builds it from the folder docs."},
     {"members", "membership node replace", "operate/membership.html",
      "cluster add, cluster remove and cluster replace change the members while the cluster serves. Register a new node "
-     "first, and then start it with the command that is printed."},
+     "first, and then start it with the command that is printed, which sets it up from an invitation."},
     {"memory", "oom ram budget", "operate/memory.html",
      "A node with a memory budget refuses large requests when that budget is used up. It derives the budget from the "
      "limit of its container or service, unless you set one."},
     {"monitoring", "metric prometheus grafana alert health", "operate/monitoring.html",
-     "status gives a verdict on the cluster, and with --check also an exit status. Each node answers /ready and /metrics "
+     "status gives a verdict on the cluster, also as its exit status. Each node answers /ready and /metrics "
      "on its http port. Kahuna comes with alerts for Prometheus and a dashboard for Grafana."},
     {"options", "config configuration", "reference/node_options.html",
      "A node takes its options from the command line, the environment and a configuration file. kahuna-node --help lists "
@@ -93,13 +93,13 @@ constexpr auto topic_rows = std::to_array<help_topic_row>({
      "Restart one node at a time. Run cluster drain first, so that other nodes take over as leaders. Wait until the "
      "node's /ready answers 200 before you go to the next."},
     {"retention", "history compaction", "operate/history.html",
-     "By default, every revision stays readable, except in the Redis databases. cluster set history limits the history of"
-     " a prefix, and cluster set history-max-age that of all other keys."},
+     "By default, revisions stay readable as long as the disks allow, except in the Redis databases. cluster set history "
+     "sets the history of a prefix, and cluster set history-max-age that of all other keys."},
     {"scripts", "scripting", "guides/scripts.html",
      "A script reads, decides and writes on the server, as one transaction. eval runs a text, and run a file."},
     {"security", "tls ssl certificate password right auth authentication", "operate/security.html",
-     "Without certificates, every program that reaches a port has full access. kahuna-cli certs creates them, and the "
-     "option --certs gives them to a node or a client. user, role and grant then say who may do what."},
+     "Without certificates, every program that reaches a port has full access. cluster create sets up a cluster that has "
+     "them, and certs creates and renews them. user, role and grant then say who may do what."},
     {"standby", "failover promote disaster", "operate/standby.html",
      "A standby is a second cluster that follows the backups of the first. After the loss of a site, cluster promote "
      "opens it, without the writes since the last backup. cluster move changes over without losing a write."},

@@ -35,7 +35,8 @@ command_row import_row() {
        {"without", "FIELD", "ignore this field or column; \"without heading\" reads a CSV file that has no heading"},
        {"from", "N", "continue an interrupted import at this line or key"},
        {"exact", "", "also delete the keys that the file does not have; the file must be a complete export"},
-       {"yes", "", "with exact, do not ask for confirmation"}},
+       {"yes", "", "with exact, do not ask for confirmation"},
+       {"anyway", "", "accept an empty input, or only some of the lines of an export"}},
       "To read standard input, write - for FILE. To copy a running Redis, write: import from redis://HOST:PORT/DATABASE, "
       "followed as needed by preview, prefix PREFIX, into DATABASE and without unsupported. To copy a running etcd for its own "
       "clients, write: etcd import from URL. Both take cacert FILE, cert FILE, key FILE, user NAME and anyway.",
@@ -78,8 +79,17 @@ const std::vector<program_row>& program_rows() {
                       {"without users", "", "leave out the users and roles of a whole backup"},
                       {"without waiting", "", "open the cluster at once, if no client of the old cluster can reach it"},
                       {"anyway", "", "restore everything although the files are known to be incomplete"},
+                      {"insecure", "", "restore the backup of a secured cluster into an open one"},
+                      {"preview", "", "only show how the selected keys differ"},
                       {"yes", "", "restore the selected keys without asking for confirmation"}},
                      "To read standard input, give - for FILE.", "kahuna-cli restore /backup by prefix services/ as of 2h")},
+      {described_row(
+          "cluster create", "NODE=HOST[:PORT]...",
+          "create the certificates of a new secured cluster, and an invitation for each node",
+          {{"also", "ADDRESS...", "add these addresses to the certificates of all nodes, such as a load balancer's name"}},
+          "The files go into the current folder. On each machine, run kahuna-node setup with its invitation. From then "
+          "on, kahuna-cli connects to this cluster by default.",
+          "kahuna-cli cluster create n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3")},
       {described_row("cluster move", "to HOST:PORT through DIR",
                      "close this cluster, and promote its standby without losing a write",
                      {{"certs", "DIR", "use these certificates for the standby (default: those of --certs)"},

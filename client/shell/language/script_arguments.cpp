@@ -62,7 +62,7 @@ bool take_atomic_command(argument_reader& in, command_draft& draft) {
   const auto& line = in.here().text;
   // Parsing it would recurse as deep as the quotes are nested.
   if (to_lower(lexer(line).next().text) == "atomic") return fail(atomic_commands);
-  auto parsed = parse_input(line);
+  auto parsed = parse_input(line, unix_now_ms(), in.author());
   if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return fail(wrong->message);
   auto* asked = std::get_if<request>(&parsed);
   auto* statement = asked != nullptr ? std::get_if<kv::statement>(asked) : nullptr;
@@ -73,7 +73,6 @@ bool take_atomic_command(argument_reader& in, command_draft& draft) {
   if (std::visit([](const auto& one) { return kv::is_of_history(one); }, *operation))
     return fail("atomic can't read the history; leave out at and as of");
   operations.push_back(std::move(*operation));
-  if (draft.doubt.empty()) draft.doubt = std::move(statement->doubt);
   in.advance();
   return true;
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,6 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/language/command_suggestion.hpp"
-#include "core/base/text/plain_expiry.hpp"
 
 namespace kahuna::shell {
 
@@ -51,9 +51,15 @@ bool is_doubtful_key(std::string_view word) {
          !nearest_word(lowered, {"cmprev"}).empty();
 }
 
+std::string why_no_text(std::string_view word, std::string_view label) {
+  const std::string option(word), name(label.substr(label.starts_with('[') ? 1 : 0, label.size() - (label.starts_with('[') ? 2 : 0)));
+  return option + " may be the option or the " + name + "; for the option, give the " + name + " before it, and for the text, write '" + option +
+         "' with the quotes";
+}
+
 class line_parser {
  public:
-  line_parser(std::string_view line, std::uint64_t now_ms) : in_(line, now_ms) {}
+  line_parser(std::string_view line, std::uint64_t now_ms, line_author author) : in_(line, now_ms, author) {}
 
   parsed_input run() {
     if (in_.is_at_end()) return std::monostate{};
@@ -129,16 +135,15 @@ class line_parser {
       if (!argument.take || (argument.label.starts_with('[') && is_left_out())) continue;
       is_bare_value_ = argument.label == "VALUE" && in_.here().kind == token_kind::word;
       note_option_as_text(argument.label);
-      if (argument.label == "TIME" && (row_->name.ends_with("extend") || row_->name == "relock")) draft_.doubt = doubt_about_expiry(in_.time_text());
       if (!argument.take(in_, draft_)) return false;
     }
     return !row_->takes_more_keys() || take_more_keys();
   }
 
-  // `set k $VALUE nx` with an empty variable is `set k nx`, which stores the word.
+  // `set k $VALUE nx` with an empty variable is `set k nx`, which would store the word.
   void note_option_as_text(std::string_view label) {
     for (const auto& option : row_->options)
-      if (option.argument.empty() && in_.is_keyword(option.words)) option_as_text_ = {&option, label};
+      if (option.argument.empty() && in_.is_keyword(option.words)) option_as_text_ = {&option, label, in_.here().column};
   }
 
   // The words of a list's options name no prefix, also where the list has no such option.
@@ -186,11 +191,9 @@ class line_parser {
   bool take_options() {
     while (!in_.is_at_end()) {
       const auto column = in_.here().column;
-      const bool is_expiry = in_.is_keyword("ex");  // px means milliseconds in Redis too
       const auto* option = take_option_words();
       if (option == nullptr || !check_option(*option, column)) return false;
       given_.push_back(option);
-      if (is_expiry) draft_.doubt = doubt_about_expiry(in_.time_text());
       if (!option->take(in_, draft_)) return false;
     }
     return true;
@@ -238,11 +241,13 @@ class line_parser {
 
   parsed_input finished() {
     if (auto* command = std::get_if<kv::command>(&draft_.what)) {
-      const auto& [option, label] = option_as_text_;
+      const auto& [option, label, column] = option_as_text_;
       // Given as an option too, the word was meant to be both.
-      const bool is_doubtful = option != nullptr && std::find(given_.begin(), given_.end(), option) == given_.end();
-      if (is_doubtful) draft_.doubt = doubt_about_text(option->words, label);
-      return request(kv::statement{row_->name, std::move(draft_.key), std::move(*command), std::move(draft_.doubt)});
+      if (option != nullptr && in_.author() == line_author::person && !std::ranges::contains(given_, option))
+        return kv::syntax_error{column, why_no_text(option->words, label)};
+      if (auto* list = std::get_if<kv::list_command>(command); list != nullptr && row_->name.ends_with("get by prefix"))
+        list->is_scan = !kv::names_bucket(list->prefix_or_bucket);
+      return request(kv::statement{row_->name, std::move(draft_.key), std::move(*command)});
     }
     if (auto* command = std::get_if<shell_command>(&draft_.what)) return std::move(*command);
     const auto with_name = [this](auto& order) {
@@ -258,28 +263,24 @@ class line_parser {
   command_draft draft_;
   std::vector<const command_option*> given_;
   bool is_bare_value_ = false;  // the last argument was a value without quotes
-  std::pair<const command_option*, std::string_view> option_as_text_{};  // an unquoted word, and the argument that took it
+  std::tuple<const command_option*, std::string_view, std::size_t> option_as_text_{};  // an unquoted word, the argument that took it, its column
   bool has_more_keys_ = false;
 };
 
 }  // namespace
 
-std::string doubt_about_text(std::string_view word, std::string_view label) {
-  return std::string(word) + " is taken for the " + std::string(label) + ", not for an option; a variable that may be empty needs quotes";
-}
-
 bool is_watch(const request& asked) {
   return command_of<kv::watch_command>(asked) != nullptr;
 }
 
-parsed_input parse_input(std::string_view line, std::uint64_t now_ms) {
+parsed_input parse_input(std::string_view line, std::uint64_t now_ms, line_author author) {
   const auto word = first_word(line);
   // As psql has them.
   if (word == "?" || word == "\\?" || word == "\\h") return shell_command{shell_action::help};
   if (word == "\\q") return shell_command{shell_action::exit};
   const auto lowered = to_lower(word.substr(0, 8));
-  if (lowered == "grant" || lowered == "revoke") return line_parser(without_commas(line), now_ms).run();
-  return line_parser(line, now_ms).run();
+  if (lowered == "grant" || lowered == "revoke") return line_parser(without_commas(line), now_ms, author).run();
+  return line_parser(line, now_ms, author).run();
 }
 
 }  // namespace kahuna::shell

@@ -27,6 +27,7 @@
 
 #include "client/shell/language/access_language.hpp"
 #include "client/shell/language/command_language.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
 #include "messages/wall_clock.hpp"
@@ -53,7 +54,6 @@ struct operator_command {
   std::optional<std::string> leader_zone{};  // of set; "": no zone is to be preferred
   bool is_verbose = false;                   // of inspection::partition
   std::string removed_rule{};                // of set: the prefix whose rule of history is to go
-  std::vector<std::string> doubts{};         // of set: what was perhaps meant otherwise, as sentences
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };
@@ -78,10 +78,7 @@ bool is_watch(const request& asked);
 
 using parsed_input = std::variant<std::monostate, request, shell_command, kv::syntax_error>;
 
-// For kv::statement::doubt: a word that could be an option is the text for `label`, such as VALUE.
-std::string doubt_about_text(std::string_view word, std::string_view label);
-
 // `line` is one line without its newline. `now_ms`: the Unix time from which "5m ago" counts.
-parsed_input parse_input(std::string_view line, std::uint64_t now_ms = unix_now_ms());
+parsed_input parse_input(std::string_view line, std::uint64_t now_ms = unix_now_ms(), line_author author = line_author::person);
 
 }  // namespace kahuna::shell

@@ -117,6 +117,7 @@ std::string_view word_of(const access_order& order) {
     }
     std::string_view operator()(const access::add_secret&) const { return "secret added"; }
     std::string_view operator()(const access::revoke_secret&) const { return "one secret left"; }
+    std::string_view operator()(const access::log_out&) const { return "logged out"; }
     std::string_view operator()(const access::set_disabled& what) const { return what.is_disabled ? "disabled" : "enabled"; }
     std::string_view operator()(const access::revoke_certificates&) const { return "certificates revoked"; }
     std::string_view operator()(const access::add_role&) const { return "added"; }

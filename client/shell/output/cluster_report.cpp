@@ -1,7 +1,6 @@
 #include "client/shell/output/cluster_report.hpp"
 
 #include <algorithm>
-#include <filesystem>
 #include <iterator>
 #include <map>
 #include <set>
@@ -408,6 +407,8 @@ std::string settings_table(const routing::history_setting& history, const routin
   };
   std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, routing::format_exact_time)},
                                       {{"history-max-revisions"}, shown(history.revisions_max, decimal)}};
+  if (history.may_give_way && history.age_ms_max == 0u) rows.front().back() = {"forever"};
+  if (history.may_give_way.value_or(false)) rows.front().back().text += " or less";
   for (auto& row : rule_rows(history)) rows.push_back(std::move(row));
   rows.push_back({{"leaders"}, {std::string(word_of(leaders.choice))}});
   if (!leaders.zone.empty()) rows.push_back({{"leader-zone"}, {leaders.zone}});
@@ -497,6 +498,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
 
 void put_settings(json::value& object, const routing::history_setting& history, const routing::leader_setting& leaders) {
   if (history.age_ms_max) object["history_max_age_ms"] = *history.age_ms_max;
+  if (history.may_give_way) object["history_or_less"] = *history.may_give_way;
   if (history.revisions_max) object["history_max_revisions"] = *history.revisions_max;
   json::put_history_rules(object, history.rules);
   if (leaders.choice != routing::leader_choice::automatic) object["leaders"] = word_of(leaders.choice);
@@ -552,21 +554,6 @@ std::string note_on_few_replicas(const client::cluster_overview& overview) {
   if (factor < 3) remedy += std::string(remedy.empty() ? "" : " and ") + "run: cluster set replication-factor 3";
   return "each partition has " + counted(replicas, "replica") + ", so no node may fail, and a failed node can't be removed or replaced; " +
          "to survive the loss of one, " + remedy;
-}
-
-std::string start_command(const std::string& name, const std::string& address, const std::string& member,
-                          const std::string& certs, const std::string& zone) {
-  const bool is_here = address.starts_with("127.") || address.starts_with("localhost:") || address.starts_with("[::1]");
-  std::string command = "kahuna-node";
-  const auto add = [&](const char* option, const std::string& value) { command += option + shell_quoted(escape_text(value, backslash::kept)); };
-  add(" --node-id ", name);
-  add(" --listen ", address);
-  add(" --join ", member);
-  add(" --data-dir ", is_here ? "kahuna-data-" + name : "/var/lib/kahuna");
-  if (!zone.empty()) add(" --zone ", zone);
-  if (!certs.empty())
-    add(" --certs ", is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");
-  return command;
 }
 
 }  // namespace kahuna::shell

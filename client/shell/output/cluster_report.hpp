@@ -64,11 +64,6 @@ std::string note_on_addition(const client::cluster_overview& overview);
 // Returns what to tell an operator who has removed a node or set the replication factor, if no node may fail now.
 std::string note_on_few_replicas(const client::cluster_overview& overview);
 
-// Starts a node that was added under this name and address; `member` is where one of the cluster answers. `certs`: the folder by
-// which this program speaks TLS, "" where it does not. On this machine the node's certificates are looked for beside it.
-std::string start_command(const std::string& name, const std::string& address, const std::string& member,
-                          const std::string& certs, const std::string& zone = "");
-
 // Put the answer's fields after those that are there: /v1/cluster's, and a `lag` by replica for each partition.
 void put_cluster(json::value& object, const client::cluster_overview& overview);
 void put_status(json::value& object, const client::cluster_overview& overview);

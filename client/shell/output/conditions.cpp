@@ -4,7 +4,9 @@
 #include <type_traits>
 #include <variant>
 
+#include "client/shell/key_changes.hpp"
 #include "client/shell/output/cluster_report.hpp"
+#include "core/base/overloaded.hpp"
 #include "messages/json/transactions.hpp"
 
 namespace kahuna::shell {
@@ -38,6 +40,28 @@ struct no_of {
 }  // namespace
 
 bool is_no(const outcome& what) { return std::visit(no_of{}, what); }
+
+bool is_refusal(const request& asked, const outcome& what) {
+  return std::visit(overloaded{
+                        [](const busy_answer&) { return true; },
+                        [](const kv::release_response& r) { return !r.is_unlocked; },
+                        [](const kv::relock_response& r) { return !r.is_relocked; },
+                        [](const status_answer& s) { return judge(s.overview).word == "impaired"; },
+                        [](const undo_answer& u) { return u.has_changed && !u.is_written && !u.plan->differences.empty(); },
+                        [&](const script_answer& s) {
+                          return is_no(what) && (!s.is_done() || s.response.status == kv::script_status::not_set);
+                        },
+                        [&](const auto&) { return is_refused_write(asked, what); },
+                    },
+                    what);
+}
+
+bool lacks_consent(const request& asked, const outcome& what) {
+  const auto* wanted = command_of<kv::undo_command>(asked);
+  const auto* told = std::get_if<undo_answer>(&what);
+  return wanted != nullptr && told != nullptr && !wanted->is_confirmed && !wanted->is_preview && !told->is_written &&
+         !told->plan->differences.empty();
+}
 
 bool is_uncommitted(const outcome& what) {
   if (const auto* script = std::get_if<script_answer>(&what)) return !script->is_done() && is_no(what);

@@ -10,6 +10,13 @@ namespace kahuna::shell {
 // partitions. Errors do not count.
 bool is_no(const outcome& what);
 
+// Whether the command has not done its job, although it was answered: a write was refused, a lock is not had, or the cluster is
+// impaired.
+bool is_refusal(const request& asked, const outcome& what);
+
+// Whether an `undo` has differences to write, and lacks the consent.
+bool lacks_consent(const request& asked, const outcome& what);
+
 // Whether a script has thrown or rolled back, or `atomic` has not committed. Such an answer is negative too.
 bool is_uncommitted(const outcome& what);
 

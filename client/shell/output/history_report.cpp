@@ -63,9 +63,12 @@ history_usage usage_under(const client::cluster_overview& overview, const std::v
 std::string history_date(std::uint64_t unix_ms) { return format_utc(unix_ms, "%Y-%m-%d %H:%M:%S UTC"); }
 
 // Limits that are missing are left out.
-std::vector<std::string> limits_in_words(std::optional<std::uint64_t> age_ms, std::optional<std::uint64_t> revisions) {
+std::vector<std::string> limits_in_words(std::optional<std::uint64_t> age_ms, std::optional<std::uint64_t> revisions,
+                                         bool may_give_way) {
   std::vector<std::string> parts;
-  if (age_ms) parts.push_back(*age_ms == 0 ? "kept for ever" : "kept for " + routing::format_exact_time(*age_ms));
+  if (age_ms && *age_ms == 0) parts.emplace_back(may_give_way ? "kept as long as the disks allow" : "kept for ever");
+  if (age_ms && *age_ms != 0)
+    parts.push_back("kept for " + routing::format_exact_time(*age_ms) + (may_give_way ? " or less" : ""));
   if (revisions)
     parts.push_back(*revisions == 0 ? "all revisions" : "at most " + counted(*revisions, "revision") + " of a key");
   return parts;
@@ -87,7 +90,8 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
     const auto& rule = rules.front();
     const auto usage = usage_under(overview, rules);
     if (routing::is_default(rule) && usage.live_bytes + usage.history_bytes + usage.given_up_ms == 0) continue;
-    auto parts = limits_in_words(rule.age_ms_max, rule.revisions_max != 0 ? std::optional(rule.revisions_max) : std::nullopt);
+    auto parts = limits_in_words(rule.age_ms_max, rule.revisions_max != 0 ? std::optional(rule.revisions_max) : std::nullopt,
+                                 rule.may_give_way);
     if (!rule.is_in_backups) parts.emplace_back("no backups");
     rows.push_back(history_row(name + ' ', std::move(parts), usage));
   }
@@ -96,7 +100,7 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
   auto usage = usage_under(overview, {history_rule{}});
   usage.since_ms = std::max(usage.since_ms, overview.history_since_ms);
   const auto in_force = routing::limits_in_force(overview.history, overview.history_options);
-  auto parts = limits_in_words(in_force.age_ms_max, in_force.revisions_max);
+  auto parts = limits_in_words(in_force.age_ms_max, in_force.revisions_max, !in_force.is_promised());
   const bool is_notable = !parts.empty() || usage.since_ms != 0 || usage.given_up_ms != 0;
   if (is_notable || (!rows.empty() && usage.live_bytes + usage.history_bytes != 0))
     rows.push_back(history_row(rows.empty() ? "" : "other keys: ", std::move(parts), usage));

@@ -98,13 +98,6 @@ std::string script_caret(const script_answer& given) {
   return rest.empty() ? "" : format_caret(rest, given.response.column);
 }
 
-std::string remark_lines(const kv::script_response& response) {
-  std::string lines;
-  for (const auto& [message, line, column] : response.remarks)
-    lines += "-- line " + std::to_string(line) + ", column " + std::to_string(column) + ": " + escape_text(message) + '\n';
-  return lines;
-}
-
 std::string atomic_lines(const atomic_answer& given, bool is_coloured) {
   const auto& response = given.response;
   std::string lines;

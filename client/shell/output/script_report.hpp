@@ -18,9 +18,6 @@ std::optional<std::string> raw_result(const kv::script_response& response);
 // Points at the place of an error in the script's text, as format_caret() does; "": there is no such place.
 std::string script_caret(const script_answer& given);
 
-// One line for each remark on a script.
-std::string remark_lines(const kv::script_response& response);
-
 // Returns a line for each operation of a committed transaction, or else the line of the write that was refused.
 std::string atomic_lines(const atomic_answer& given, bool is_coloured);
 

@@ -109,14 +109,24 @@ std::string advice_on_time(std::string_view text) {
   return {};
 }
 
-std::optional<std::string> doubt_age_limit(std::string_view text, std::string_view data) {
-  constexpr std::int64_t meant_from_ms = 3'600'000;
-  const auto ms = parse_whole<std::int64_t>(text);
-  if (!ms || *ms <= 0 || *ms >= meant_from_ms) return std::nullopt;
-  const auto number = std::to_string(*ms);
-  const auto probably = *ms < 1000 ? "for days write " + number + "d" : "for seconds write " + number + "s";
-  return "is only " + number + " ms, and older " + std::string(data) + " would be lost for good; " + probably + ", or " +
-         number + "ms if so little is meant";
+std::optional<std::string> why_unit_is_needed(std::string_view text) {
+  const auto number = parse_whole<std::int64_t>(text).value_or(0);
+  // People choose round times. 3600, 18000 and 2592000 are round only as seconds, while 1500 and 180000 are round as
+  // milliseconds.
+  const bool is_minutes = number % 60 == 0 && number % 500 != 0;
+  const bool is_hours = number % 3600 == 0 && number % 30'000 != 0;
+  const bool is_days = number % 86'400 == 0 && number % 60'000 != 0;
+  if (number <= 0 || (number >= 1000 && !is_minutes && !is_hours && !is_days)) return std::nullopt;
+  const auto written = std::to_string(number);
+  return "has no unit, and may mean seconds or milliseconds; write " + written + "s or " + written + "ms";
+}
+
+std::optional<std::string> why_age_needs_unit(std::string_view text) {
+  const auto number = parse_whole<std::int64_t>(text).value_or(0);
+  if (number <= 0) return std::nullopt;
+  const auto written = std::to_string(number);
+  return "has no unit, and older data is deleted for good; write " + written + (number < 1000 ? "d" : "s") + " or " + written +
+         "ms";
 }
 
 std::optional<std::uint64_t> parse_bytes(std::string_view text) {

@@ -27,9 +27,12 @@ bool is_time_in_two_words(std::string_view number, std::string_view unit);
 // Returns what to add to the error about a time that cannot be parsed, from a semicolon on, or "".
 std::string advice_on_time(std::string_view text);
 
-// Returns why an age, beyond which data is deleted, is doubtful: it is a bare number below an hour, so days or seconds were
-// probably meant. `data`: "revisions". Accepts 0, which means no limit.
-std::optional<std::string> doubt_age_limit(std::string_view text, std::string_view data);
+// Refuses a time that a person has typed, if it is a number without a unit that may well count seconds. The sentence lacks its
+// subject, which is the time: "has no unit, and …". Times that programs compute are not asked about.
+std::optional<std::string> why_unit_is_needed(std::string_view text);
+
+// The same for an age beyond which data is deleted for good. It always needs a unit, except for 0, which means no limit.
+std::optional<std::string> why_age_needs_unit(std::string_view text);
 
 // Parses a size into bytes: a whole number, alone or with K, KB, KiB and so on up to T, in any case; 1 KB is 1,024 bytes. A
 // blank may precede the unit.

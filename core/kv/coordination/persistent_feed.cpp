@@ -170,7 +170,7 @@ void persistent_feed::send(std::uint64_t origin, changes_response response, inst
 
 void persistent_feed::on_applied(const write_batch& batch) {
   if (waits_.is_empty()) return;
-  for (const auto& [key, version] : batch.mutations) {
+  for (const auto& [key, version, replaced] : batch.mutations) {
     // An extension only concerns requests that ask for extensions.
     if (version.created == version.modified || waits_.wants_extensions()) waits_.note_change(key, version.modified);
     // A transaction may commit a version that expires before `expiries_noted_`.

@@ -236,7 +236,9 @@ void history_census::add_history(const piece& counted, rule_sums& sums) const {
   // A piece whose compression is unknown takes nothing from the history of the others.
   const auto known_disk_bytes = in_files > 0 ? disk_bytes : std::max(disk_bytes, 0.0);
   sums.live_bytes += counted.live.bytes;
-  sums.disk_bytes += known_disk_bytes;
+  const auto of_extensions = static_cast<double>(store_.file_bytes_of_extensions(counted.range));
+  sums.disk_bytes += known_disk_bytes + of_extensions;
+  sums.history_bytes += of_extensions;
 
   if (!counted.sample_end) {
     sums.history_bytes += static_cast<double>(counted.sample.without(counted.live).bytes);

@@ -34,6 +34,11 @@ void count_read(removed_history& out, std::string_view key, const version& read)
   out.read_bytes += key.size() + read.value.size();
 }
 
+void remove_former_expiry(std::string_view key, timestamp extended, removed_history::of_scope& out) {
+  out.below_ms = std::max(out.below_ms, unix_ms(extended) + 1);
+  out.bytes += key.size() + sizeof(former_expiry);
+}
+
 }  // namespace
 
 std::uint64_t history_scope::* cursor_of(pass_kind kind) {
@@ -74,7 +79,7 @@ std::optional<error> history_pass::add_rows(const partition_store& store, remove
     last = row.stamp;
     last_key = row.key;
     ++out.rows;
-    add_row(row);
+    add_row(row, out);
     return true;
   };
   auto damage = store.walk_changes(span.after, timestamp_at(span.to_ms) - 1, add, span.after_key);
@@ -83,11 +88,16 @@ std::optional<error> history_pass::add_rows(const partition_store& store, remove
 }
 
 // Each set or deletion has replaced one version. So a key's rows name an unbroken part of its history.
-void history_pass::add_row(const change_row& row) {
+void history_pass::add_row(const change_row& row, removed_history& out) {
   const auto scope = scope_of(scopes_, row.key);
   const auto& cursors = scopes_[scope];
   const auto row_ms = unix_ms(row.stamp);
-  if (row.what == change_row::kind::extended || row_ms < cursors.*cursor_of(kind_) || row_ms >= ends_ms_[scope]) return;
+  if (row_ms < cursors.*cursor_of(kind_) || row_ms >= ends_ms_[scope]) return;
+  if (row.what == change_row::kind::extended) {
+    if (kind_ == pass_kind::forget) remove_former_expiry(row.key, row.stamp, out.by_scope[scope]);
+    if (kind_ == pass_kind::count) extended_[scope].key = row.key;
+    return;
+  }
   place written{row.revision, row.what == change_row::kind::deleted};
   bool has_replaced = row.what != change_row::kind::expires && !is_without_history(row.key);
   if (kind_ == pass_kind::count) {
@@ -148,7 +158,7 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
   out.kind = kind_;
   while (!is_done() && !out.is_full()) {
     if (tasks_.empty()) {
-      auto damage = rows_left_ ? add_rows(store, out) : add_keys(store, out);
+      auto damage = rows_left_ ? add_rows(store, out) : !ranges_.empty() ? add_keys(store, out) : count_extensions(store, out);
       if (!damage) continue;
       tasks_.clear();
       return damage;
@@ -158,6 +168,27 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
     if (!is_over) return is_over.error();
     if (*is_over) tasks_.erase(first);
   }
+  return std::nullopt;
+}
+
+std::optional<error> history_pass::count_extensions(const partition_store& store, removed_history& out) {
+  auto& [scope, counted] = *extended_.begin();
+  auto& kept = counted.kept;
+  bool is_over = true;
+  const auto count = [&](timestamp extended) {
+    if (unix_ms(extended) >= ends_ms_[scope]) return false;
+    ++out.rows;
+    kept.push_back(extended);
+    if (kept.size() > scopes_[scope].revisions_max) {
+      remove_former_expiry(counted.key, kept.front(), out.by_scope[scope]);
+      kept.pop_front();
+    }
+    is_over = !out.is_full();
+    return is_over;
+  };
+  const auto after = kept.empty() ? timestamp_at(scopes_[scope].collected_below_ms) : kept.back();
+  if (auto damage = store.walk_extensions(counted.key, after, count)) return damage;
+  if (is_over) extended_.erase(extended_.begin());
   return std::nullopt;
 }
 

@@ -5,6 +5,9 @@
 // from a walk over the scope's keys. It finds a bounded piece at each step, and expects that piece to be applied before the
 // next step.
 //
+// Former expiries need no removal of their own: each replica erases them once their scope's history begins later. So a pass
+// only moves that beginning. Under a limit on revisions, a key keeps as many former expiries as revisions.
+//
 // The newest version of a key goes last, and only together with all others that are left: a value that it hides must not
 // come to light again.
 #pragma once
@@ -13,6 +16,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <limits>
 #include <map>
@@ -45,10 +49,11 @@ struct removed_history {
   static constexpr std::size_t name_bytes_max = 256 << 10;
 
   struct of_scope {
-    std::uint64_t below_ms = 0;  // all its removed versions had ceased to be current before this Unix time
+    std::uint64_t below_ms = 0;  // all its removed versions and expiries had ceased to be current before this Unix time
     std::uint64_t bytes = 0;
   };
 
+  bool is_empty() const { return by_scope.empty(); }
   bool is_full() const {
     return rows >= rows_max || versions >= versions_max || read_bytes >= read_bytes_max || name_bytes >= name_bytes_max;
   }
@@ -91,7 +96,7 @@ class history_pass {
   void look_ahead(const partition_store& store) const;
 
   pass_kind kind() const { return kind_; }
-  bool is_done() const { return tasks_.empty() && ranges_.empty() && !rows_left_; }
+  bool is_done() const { return tasks_.empty() && ranges_.empty() && !rows_left_ && extended_.empty(); }
   // Whether the pass would still move a cursor.
   bool has_span() const;
   std::uint64_t end_ms(std::size_t scope) const { return ends_ms_[scope]; }
@@ -127,8 +132,16 @@ class history_pass {
     std::uint64_t to_ms = 0;
   };
 
+  // The key whose extensions are counted for a scope. One is enough, since all keys share the beginning of the scope's history.
+  // That of the last row is most likely the busiest.
+  struct extended_key {
+    std::string key{};
+    std::deque<timestamp> kept{};  // the newest extensions that were counted so far
+  };
+
   std::optional<error> add_rows(const partition_store& store, removed_history& out);
-  void add_row(const change_row& row);
+  void add_row(const change_row& row, removed_history& out);
+  std::optional<error> count_extensions(const partition_store& store, removed_history& out);
   std::optional<error> add_keys(const partition_store& store, removed_history& out);
   // Returns whether the task is done.
   result<bool> run(const partition_store& store, const std::string& key, task& todo, const key_predicate& is_in_use,
@@ -140,7 +153,8 @@ class history_pass {
   const history_scopes& scopes_;
   std::vector<std::uint64_t> ends_ms_;
   std::map<std::string, task, std::less<>> tasks_;
-  std::vector<key_range> ranges_;  // that are left to walk
+  std::map<std::size_t, extended_key> extended_;  // by scope
+  std::vector<key_range> ranges_;                 // that are left to walk
   std::optional<row_span> rows_left_;
   std::uint64_t oldest_kept_ms_ = std::numeric_limits<std::uint64_t>::max();
 };

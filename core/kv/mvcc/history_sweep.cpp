@@ -159,7 +159,7 @@ void history_sweep::plan(std::size_t scope, const bounds& within) {
     replace_ms = below_age(now_ms, own.pressed_age_ms());
     const bool is_short_lived = age_ms != 0 && age_ms <= hour_ms;
     forget_ms = std::max(forget_ms, is_short_lived ? replace_ms : std::min(replace_ms, below_age(now_ms, hour_ms)));
-    allowed_ms = room_.is_urgent ? history_hold::nothing : std::max(allowed_ms, std::min(replace_ms, below_age(now_ms, hour_ms)));
+    allowed_ms = history_hold::nothing;
   }
   // The rows of a promised write will get a stamp that is not below the promise's.
   if (within.transactions != nullptr)
@@ -229,7 +229,7 @@ void history_sweep::end_pass(bool is_walk) {
 // A second pass would find again what the first one has found.
 std::optional<error> history_sweep::run_passes(bool is_walk, const bounds& within, removed_history& found) {
   auto& pass = passes_[is_walk];
-  while (found.removals.empty() && !found.is_full()) {
+  while (found.is_empty() && !found.is_full()) {
     if (!pass) {
       begin_pass(is_walk);
       if (is_walk) walked_at_ms_ = within.now_ms;
@@ -266,11 +266,11 @@ result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
   is_turn_of_walk_ = !is_turn_of_walk_;
   for (const bool is_walk : {is_turn_of_walk_, !is_turn_of_walk_})
     if (auto damage = run_passes(is_walk, within, found)) return *damage;
-  is_behind_ = !found.removals.empty() || (within.attempt != nullptr && within.attempt->has_missed());
+  is_behind_ = !found.is_empty() || (within.attempt != nullptr && within.attempt->has_missed());
   unstored_rows_ += found.rows + found.versions;
   const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max;
   std::optional<write_batch> batch;
-  if (!found.removals.empty() || is_worth_storing) batch = batch_of(std::move(found), within.now_ms);
+  if (!found.is_empty() || is_worth_storing) batch = batch_of(std::move(found), within.now_ms);
   note_progress(within);
   return batch;
 }

@@ -50,7 +50,7 @@ struct change_row {
     set = 0,
     deleted = 1,
     expires = 2,  // at the stamp of the expiry that the version had when it was written: void where it was extended, or replaced before
-    extended = 3,  // void once the version is extended again
+    extended = 3,
   };
   timestamp stamp;
   kind what = kind::set;
@@ -137,6 +137,16 @@ class partition_store : public version_reader, public attemptable {
   virtual bool lists_all_expiries() const = 0;
   // Erases a piece of the rows that are no longer needed. Each applied entry does so too.
   virtual void erase_old_changes() = 0;
+
+  // --- former expiries, which go with the rows of their extensions. walk_range() shows each version with the expiry of its moment.
+  // Whether the cluster's format level has them.
+  virtual bool keeps_former_expiries() const = 0;
+  // Returns the expiry that this version of the key had at a moment since its creation. Error: data_corrupted.
+  virtual result<former_expiry> expiry_at(std::string_view key, const version& stored, timestamp moment) const = 0;
+  // Calls `visit` with the stamps after `after` at which the key was extended, in rising order, as long as it returns true.
+  virtual std::optional<error> walk_extensions(std::string_view key, timestamp after, const std::function<bool(timestamp)>& visit) const = 0;
+  // Like file_bytes_of(), for what the extensions of these keys take.
+  virtual std::uint64_t file_bytes_of_extensions(const key_range& keys) const = 0;
 
   // --- the index of the newest versions
   // Builds a slice of it, and takes out a slice of the keys that have expired by the applied stamp. Every replica does this for

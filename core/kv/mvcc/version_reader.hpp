@@ -37,7 +37,7 @@ struct bounded_version {
 // Which keys a walk visits.
 struct key_walk {
   key_range range{};
-  timestamp visible{};  // later versions are not seen
+  timestamp visible{};  // later versions are not seen, nor later extensions of persistent keys
   bool is_reversed = false;
   // The walk may leave out keys that are absent for a read which judges expiry at this Unix time, or their values. Only such a
   // walk uses the index of present keys.

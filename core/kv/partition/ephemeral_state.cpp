@@ -37,7 +37,7 @@ std::optional<std::vector<write_batch>> copy_of(const ephemeral_store& keys, con
 
 void add_copied(ephemeral_state& handed, write_batch batch) {
   handed.last_stamp = std::max(handed.last_stamp, batch.stamp);
-  for (auto& [key, v] : batch.mutations) handed.keys->put(key, std::move(v));
+  for (auto& [key, v, replaced] : batch.mutations) handed.keys->put(key, std::move(v));
   for (auto& [client, floor, results] : batch.windows) handed.answered.load({client, floor, batch.stamp, std::move(results)});
 }
 

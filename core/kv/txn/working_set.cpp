@@ -102,7 +102,7 @@ bool prevents_commit(const step_answer& answer, const delete_request* deletion) 
 version stamped(const intended_write& write, timestamp committed) {
   auto v = write.version;
   if (!write.keeps_created) v.created = committed;
-  // Extending changes a version that reads as of moments before this see too, and have seen live: it ends after them.
+  // Reads as of earlier moments have seen the version live, so it ends after them.
   if (write.keeps_created && v.expires_at_ms != 0) v.expires_at_ms = std::max(v.expires_at_ms, unix_ms(committed) + 1);
   v.modified = committed;
   return v;

@@ -460,9 +460,13 @@ result<evaluated> membership_core::evaluate(const move_member& command) const {
 result<evaluated> membership_core::evaluate(const set_history& command) const {
   const auto too_many = wrong("a cluster has at most " + std::to_string(history_rule::count_max) + " rules of history; remove one first: cluster set history PREFIX off");
   if (std::max(command.history.rules.size(), command.removed.size()) > history_rule::count_max) return too_many;
+  if (auto why = why_not_at_level(command.history, map_->level)) return std::move(*why);
   auto later = *map_;
   if (command.history.revisions_max) later.history.revisions_max = command.history.revisions_max;
-  if (command.history.age_ms_max) later.history.age_ms_max = command.history.age_ms_max;
+  if (command.history.age_ms_max) {
+    later.history.age_ms_max = command.history.age_ms_max;
+    later.history.may_give_way = command.history.may_give_way;
+  }
   auto& rules = later.history.rules;
   for (const auto& prefix : command.removed) std::erase_if(rules, [&](const history_rule& one) { return one.prefix == prefix; });
   for (const auto& rule : command.history.rules) {

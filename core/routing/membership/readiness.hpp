@@ -91,8 +91,8 @@ class strand_watch {
   std::optional<instant> since_;
 };
 
-// Makes the nodes of a new cluster wait until it has stored its first map, without which they serve nothing, and until they
-// have heard from all founders. The wait is short, since a founder may be missing.
+// Makes the nodes of a new cluster wait until it has stored its first map, without which they serve nothing, and has raised its
+// format level. They also wait until they have heard from all founders. The wait is short, since a founder may be missing.
 class formation_wait {
  public:
   static constexpr std::chrono::seconds timeout{5};

@@ -1,8 +1,5 @@
 """Scripts, and lists of operations that are committed in one request."""
 
-import inspect
-import warnings
-
 import kahuna
 from kahuna import op
 from scripted_proxy import HOLD_ANSWER, LOSE_ANSWER, Answer, always, first, refusal
@@ -76,25 +73,11 @@ class Numbers(Case):
         self.assertEqual(repr([self.db.script(text, {"key": self.key()}) for text in texts]), repr([False, True, True]))
 
 
-class Remarks(Case):
-    MISLEADING = "SET @key 1\nLET key = 'a' GET key "
-
-    def test_each_end_warns_at_the_line_of_the_call(self):
-        for text in *(self.MISLEADING + end for end in ("", "THROW 'no'", "RETURN 1 / 0")), f"BEGIN {self.MISLEADING} ROLLBACK END":
-            with self.subTest(text), self.assertWarnsRegex(kahuna.ScriptWarning, r"^line 2, column \d+: \S") as warned:
-                try:
-                    self.db.script(text, {"key": self.key(), "line": (line := inspect.currentframe().f_lineno)})
-                except (kahuna.ScriptThrown, kahuna.ScriptFailed, kahuna.RolledBack):
-                    pass
-            self.assertEqual((warned.filename, warned.lineno), (__file__, line))
-
-    @in_loop
-    async def test_a_committed_script_returns_although_warnings_are_errors(self):
-        async with self.aio() as db:
-            with warnings.catch_warnings(record=True) as shown:
-                warnings.simplefilter("error", kahuna.ScriptWarning)
-                self.assertEqual(await db.script(self.MISLEADING + "RETURN 7", {"key": self.key()}), 7)
-        self.assertEqual([one.filename for one in shown if one.category is kahuna.ScriptWarning], [__file__])
+class MisleadingForms(Case):
+    def test_the_script_is_not_run(self):
+        with self.assertRaisesRegex(kahuna.InvalidScript, "this is the key 'key'"):
+            self.db.script("SET @key 1\nLET key = 'a' GET key", {"key": self.key()})
+        self.assertIsNone(self.db.get(self.key()))
 
 
 class Operations(Case):

@@ -8,6 +8,7 @@
 #include "core/routing/membership/placement.hpp"
 #include "tests/sim/cluster/clients/client_network.hpp"
 #include "tests/sim/cluster/clients/expiry_client.hpp"
+#include "tests/sim/cluster/clients/snapshot_reader.hpp"
 #include "tests/sim/cluster/clients/whole_client.hpp"
 #include "tests/sim/cluster/faults/empty_founders.hpp"
 #include "tests/sim/cluster/history_rules.hpp"
@@ -73,6 +74,7 @@ void cluster_simulation::add_coordination_clients(std::uint64_t& id) {
   for (int i = 0; i < options.claim_clients; ++i) clients_.push_back(std::make_unique<claim_client>(board_, ++id, told));
   for (int i = 0; i < options.count_clients; ++i) clients_.push_back(std::make_unique<count_client>(board_, ++id, counters_));
   for (int i = 0; i < options.backup_clients; ++i) clients_.push_back(std::make_unique<backup_client>(board_, ++id, told.backups));
+  for (int i = 0; i < options.snapshot_readers; ++i) clients_.push_back(std::make_unique<snapshot_reader>(board_, ++id, history_));
   for (int i = 0; i < options.moment_readers; ++i) clients_.push_back(std::make_unique<moment_reader>(board_, ++id));
   using watched = watching_program::watched;
   for (int i = 0; i < options.lock_programs; ++i)

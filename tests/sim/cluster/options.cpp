@@ -66,6 +66,7 @@ class option_drawer {
   void draw_clients() {
     o_.register_clients = choose_.number("register_clients", 2, 6);
     o_.append_clients = choose_.number("append_clients", o_.whole_clients != 0 ? 1 : 0, 4);
+    if (o_.append_clients != 0) o_.snapshot_readers = choose_.sometimes("snapshots", unless(is_plain_, {1, 6}), 1, 2);
     o_.keys = choose_.number("keys", 1, 6);
     // Ephemeral keys keep a partition in its log while another node leads the shared one.
     o_.ephemeral_percent = choose_.sometimes("ephemeral", {1, 2}, 5, 60);
@@ -206,6 +207,7 @@ class option_drawer {
     o_.count_clients = choose_.number("counts", 1, 3);
     o_.faults_ms = 10'000;
     o_.register_clients = o_.expiry_clients = o_.watch_clients = o_.session_clients = o_.lock_programs = o_.ephemeral_programs = 0;
+    o_.snapshot_readers = 0;
     o_.rule_interval_ms = o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
     o_.has_redis = o_.verifies = o_.ends_in_outage = o_.follows_plan = false;
   }

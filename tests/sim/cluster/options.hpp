@@ -32,6 +32,7 @@ struct cluster_options {
   int register_clients = 4;
   int append_clients = 2;
   int whole_clients = 0;  // their transactions come in one request
+  int snapshot_readers = 0;
   bool has_redis = false;  // they use lists in a database of the Redis port, also by its commands
   int keys = 4;
   int follower_percent = 0;  // of the pieces of work, those that use a library which reads at the replicas in its zone

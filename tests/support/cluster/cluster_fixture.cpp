@@ -118,6 +118,7 @@ std::vector<std::string> cluster::command(int node) {
   words.insert(words.end(), at(node).arguments.begin(), at(node).arguments.end());
   words.insert(words.end(), options_.node_arguments.begin(), options_.node_arguments.end());
   if (options_.network) {
+    if (!std::ranges::contains(words, "--certs")) words.emplace_back("--insecure");
     const auto prefix = options_.network->prefix(node);
     words.insert(words.begin(), prefix.begin(), prefix.end());
   }

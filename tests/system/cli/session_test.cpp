@@ -104,7 +104,7 @@ CAF_TEST(what one node was told all nodes know) {
 }
 
 CAF_TEST(no node within reach is exit status 3) {
-  const auto nobody = run({cli_program(), "--connect", "127.0.0.1:" + std::to_string(free_port()), "--timeout", "500", "--get", "a"});
+  const auto nobody = run({cli_program(), "--connect", "127.0.0.1:" + std::to_string(free_port()), "--timeout", "500ms", "--get", "a"});
   CAF_CHECK_EQUAL(nobody.status, 3);
   CAF_CHECK(nobody.elapsed < time_limit(milliseconds(5000)));  // the default timeout
 }

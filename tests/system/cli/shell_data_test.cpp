@@ -206,7 +206,7 @@ CAF_TEST(what is exported can be imported) {
   std::string commands;
   for (int i = 0; i < 5000; ++i)
     commands += "set big/" + std::to_string(i % 50) + "/" + std::to_string(i) + " " + std::to_string(i) + "\n";
-  CAF_CHECK_EQUAL(cli({}, commands + "set 'odd \\xff' '\\x00\\xfe' ex 1h\nset brief 1 ex 1\n").status, 0);
+  CAF_CHECK_EQUAL(cli({}, commands + "set 'odd \\xff' '\\x00\\xfe' ex 1h\nset brief 1 ex 1ms\n").status, 0);
   const auto all = exported();
   CAF_CHECK(exported() == all);
   CAF_CHECK_EQUAL(std::count(all.begin(), all.end(), '\n'), 5001);

@@ -94,7 +94,7 @@ CAF_TEST(the lines of a script never run as commands) {
 }
 
 CAF_TEST(atomic changes all keys or none) {
-  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).contains("-- brief expires in 60 ms"));
+  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).contains("write 60s or 60ms"));
   said({"set", "ann", "7"});
   const std::vector<std::string> transfer{"atomic", "add ben 5", "add ann -5 min 0"};
   CAF_CHECK_EQUAL(said(transfer), "0|r0 ben added 5\nr1 ann added 2\ncommitted\n|");

@@ -292,7 +292,7 @@ CAF_TEST(the terminal is left as it was found) {
   }
   // Nobody at the start: exit status 3, before a prompt.
   nodes.kill(1);
-  terminal shell(command({"--timeout", "500"}), environment());
+  terminal shell(command({"--timeout", "500ms"}), environment());
   CAF_CHECK_EQUAL(status_of(shell), 3);
   CAF_CHECK_EQUAL(shell.count("kahuna> "), 0u);
   CAF_CHECK_EQUAL(shell.count("kahuna-cli: unavailable: "), 1u);
@@ -376,7 +376,7 @@ CAF_TEST(mistakes are told and nothing is done) {
       {"--get", "k", "--nx"},
       {"--get", "k", "--delete", "k"},
       {"-e", "get k", "--get", "k"},
-      {"--timeout", "0"},
+      {"--timeout", "0ms"},
       {"--format", "xml"},
       {"stray"},
       {"stray\x1b[2J\xff"},
@@ -448,7 +448,7 @@ CAF_TEST(the port for http is told from the one for clients) {
 
 CAF_TEST(a node that is down is told though it was given by a name) {
   const auto began = std::chrono::steady_clock::now();
-  const auto down = run({"/usr/bin/timeout", "30", cli_program(), "--connect", "localhost:" + std::to_string(free_port()), "--timeout", "500", "get", "a"});
+  const auto down = run({"/usr/bin/timeout", "30", cli_program(), "--connect", "localhost:" + std::to_string(free_port()), "--timeout", "500ms", "get", "a"});
   CAF_CHECK_EQUAL(down.status, 3);
   CAF_CHECK(std::chrono::steady_clock::now() - began < time_limit(std::chrono::seconds(20)));
 }

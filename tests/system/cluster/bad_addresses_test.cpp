@@ -134,7 +134,7 @@ CAF_TEST(status names an address that leads to another cluster) {
 
 CAF_TEST(founders may have different options and status names them) {
   cluster nodes;
-  nodes.set_arguments(3, {"--election-timeout", "500", "--max-value-size", "2MiB"});
+  nodes.set_arguments(3, {"--election-timeout", "500ms", "--max-value-size", "2MiB"});
   nodes.start_all_and_wait();
   check_all_serve(nodes);
   CAF_CHECK_EQUAL(

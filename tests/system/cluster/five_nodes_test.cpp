@@ -147,6 +147,14 @@ class zoned_load {
     for (std::size_t i = 0; i < done->answers.size(); ++i)
       seen[account(i)] = std::stoll(std::get<kv::get_response>(done->answers[i]).value.str());
     if (const auto wrong = find_wrong_total(opened, seen)) bank_complaints.push_back(*wrong);
+    std::vector<kv::get_request> each;
+    for (const auto& get : gets) each.push_back(std::get<kv::get_request>(get));
+    const auto answers = db_->get_many(each);
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      if (!answers[i]) return note_failure(answers[i].error());
+      seen[account(i)] = std::stoll(answers[i]->value.str());
+    }
+    if (const auto wrong = find_wrong_total(opened, seen)) bank_complaints.push_back("get_many: " + *wrong);
     ++audits;
   }
 

@@ -383,7 +383,7 @@ CAF_TEST(the one who leads the system partition dies while members change) {
   CAF_REQUIRE_EQUAL(nodes.status_of_started(leader == 1 ? 2 : 1, "cluster add " + nodes.entry(node)), "added");
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   // The new one dies in the middle of being emptied, and comes back; where it was quicker it has ended by itself.
-  static_cast<void>(run({cli_program(), "-c", nodes.endpoint(1), "--timeout", "100", "-e", "cluster remove n4"}));
+  static_cast<void>(run({cli_program(), "-c", nodes.endpoint(1), "--timeout", "100ms", "-e", "cluster remove n4"}));
   nodes.kill_unless_ended(node);
   nodes.start(node);
   CAF_CHECK_EQUAL(nodes.status(1, "cluster remove n4"), "removed");
@@ -516,7 +516,7 @@ CAF_TEST(what can not be is refused with the reason) {
   CAF_CHECK(refusal("cluster remove n2").find("unavailable: without n2 partition 0 would have no majority") == 0);
   nodes.kill(2);
   // Now nobody is left to write it down; nothing waits for ever.
-  const auto said = nodes.run_impatient_cli(1, {"--timeout", "500", "cluster", "remove", "n2"});
+  const auto said = nodes.run_impatient_cli(1, {"--timeout", "500ms", "cluster", "remove", "n2"});
   CAF_CHECK_EQUAL(said.status, 1);
   CAF_CHECK(said.output.find("error: timeout: ") == 0 || said.output.find("error: unavailable: ") == 0);
 }

@@ -221,7 +221,7 @@ struct growing_cluster : cluster {
   void remove(int node) {
     const auto command = "cluster remove " + node_name(node);
     // It goes on while a node is killed.
-    static_cast<void>(run_cli(1, {"--timeout", "100", "-e", command}));
+    static_cast<void>(run_cli(1, {"--timeout", "100ms", "-e", command}));
     crash_one();
     // It is refused until a killed node is reached again.
     std::string last;

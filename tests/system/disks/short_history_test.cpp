@@ -29,7 +29,7 @@ CAF_TEST(sessions give way before a write is refused and the configuration keeps
     if (!disks.emplace_back(small_disk::mount(nodes.data_directory(node), small_disk_bytes))) return;
   nodes.start_all_and_wait();
   auto user = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
-  const routing::set_history rule{{.rules = {{.prefix = "session:", .age_ms_max = 3'600'000}}}};
+  const routing::set_history rule{{.rules = {{.prefix = "session:", .age_ms_max = 3'600'000, .may_give_way = true}}}};
   CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return user.change_members(rule).has_value(); }));
 
   prng dice(5);
@@ -56,14 +56,14 @@ CAF_TEST(sessions give way before a write is refused and the configuration keeps
     CAF_CHECK_NOT_EQUAL(nodes.log(node).find("history given up"), std::string::npos);
 }
 
-CAF_TEST(the age in the options of a node gives way before a longer rule) {
+CAF_TEST(the age in the options of a node is a promise and a longer rule gives way) {
   cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "1h"}});
-  // The disk is tight below 200 MiB, and has enough room again from 225 MiB. Either history would end the shortage.
+  // The disk is nearly full below 150 MiB, and full below 100 MiB. Either history would help.
   const auto disk = small_disk::mount(nodes.data_directory(1), 400 << 20);
   if (!disk) return;
   nodes.start_all_and_wait();
   auto user = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
-  const routing::set_history rule{{.rules = {{.prefix = "config/", .age_ms_max = 24 * 3'600'000}}}};
+  const routing::set_history rule{{.rules = {{.prefix = "config/", .age_ms_max = 24 * 3'600'000, .may_give_way = true}}}};
   CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return user.change_members(rule).has_value(); }));
   prng dice(5);
   std::string value(512 << 10, '\0');
@@ -73,7 +73,7 @@ CAF_TEST(the age in the options of a node gives way before a longer rule) {
   CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
   // The node may still delete files that the compaction has replaced.
   const auto becomes_tight = [&] {
-    disk->fill(195 << 20);
+    disk->fill(135 << 20);
     return nodes.log(1).contains("state=tight");
   };
   CAF_REQUIRE(eventually(milliseconds(60'000), becomes_tight, milliseconds(200)));
@@ -81,7 +81,16 @@ CAF_TEST(the age in the options of a node gives way before a longer rule) {
   const auto is_kept = [&](const char* key) { return user.get({.key = key, .at_revision = 0})->is_found; };
   const auto has_lost = [&] { return !is_kept("config/routes") || !is_kept("sessions/ann"); };
   CAF_REQUIRE(eventually(milliseconds(90'000), has_lost, milliseconds(200)));
-  CAF_CHECK(is_kept("config/routes"));
+  CAF_CHECK(is_kept("sessions/ann"));
+
+  const auto names_the_promise = [&] {
+    disk->fill(90 << 20);
+    const auto written = user.set(set_of("config/limit", "10"));
+    return !written && written.error().code == errc::read_only &&
+           written.error().message.contains("cluster set history-max-age");
+  };
+  CAF_CHECK(eventually(milliseconds(90'000), names_the_promise, milliseconds(200)));
+  CAF_CHECK(is_kept("sessions/ann"));
   nodes.kill_all();
 }
 

@@ -30,9 +30,9 @@ std::vector<std::string> setup_of(std::size_t s) {
     case live_r2: return three;
     case live_expiring: return {three[0], three[1], "set K \"v2\" ex 3600000"};
     case deleted: return {three[0], three[1], three[2], "delete K"};
-    case expired: return {three[0], three[1], "set K \"v2\" ex 1"};
+    case expired: return {three[0], three[1], "set K \"v2\" ex 1ms"};
     case set_after_delete: return {three[0], three[1], "delete K", "set K \"v2\""};
-    default: return {three[0], "set K \"v1\" ex 1"};  // and set again after the expiry, below
+    default: return {three[0], "set K \"v1\" ex 1ms"};  // and set again after the expiry, below
   }
 }
 
@@ -328,11 +328,11 @@ void check_json(cluster& nodes, int through, bool is_ephemeral, const std::strin
   const auto key = generation + "json/k";
   std::string commands;
   for (const std::string command : {"get K", "set K \"v\"", "set K \"v\" nx", "get K", "exists K", "extend K 60000", "get K", "delete K",
-                                    "delete K", "exists K", "extend K 5", "get K at 0", "set K \"\\xff\"", "get K", "set K \"x\" nx xx"})
+                                    "delete K", "exists K", "extend K 5ms", "get K at 0", "set K \"\\xff\"", "get K", "set K \"x\" nx xx"})
     commands += command_of(command, key, is_ephemeral) + "\n";
   commands += e + "get by bucket `" + generation + "json`\n" + e + "get by prefix `" + generation + "json` limit 1\n" + e +
               "scan by prefix `" + generation + "nothing`\n" + "set K\n";
-  for (const std::string command : {"add N 42 max 50", "add N 42 max 50", "delete N cmprev 3", "extend N 5 cmp \"x\""})
+  for (const std::string command : {"add N 42 max 50", "add N 42 max 50", "delete N cmprev 3", "extend N 5ms cmp \"x\""})
     commands += e + replaced(command, "N", "`" + generation + "n`") + "\n";
   const auto answered = nodes.run_cli(through, {"--format", "json"}, commands);
   CAF_CHECK_EQUAL(answered.status, 1);

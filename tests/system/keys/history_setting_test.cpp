@@ -119,7 +119,7 @@ CAF_TEST(history shows the kept revisions of absent keys) {
   set("deleted", 9);
   ask("delete deleted");
   set("expired", 2);
-  ask("extend expired 1");
+  ask("extend expired 1ms");
   set("busy", 5);
   CAF_REQUIRE(eventually(timeout, [&] { return ask("get busy at 0").value("status", "") == "not found"; }, milliseconds(200)));
   const auto revisions = [&](const std::string& words) {

@@ -65,7 +65,7 @@ CAF_TEST(wrong options are refused before anything is written) {
   check_refused(node_command(directory.path(), {"--no-such-option", "1"}), 2, "no-such-option");
   check_refused(node_command(directory.path(), {"--partitions", "many"}), 2, "partitions");
   check_refused(node_command(directory.path(), {"--partitions", "0"}), 2, "partitions");
-  check_refused(node_command(directory.path(), {"--heartbeat-interval", "500", "--election-timeout", "300"}), 2, "heartbeat");
+  check_refused(node_command(directory.path(), {"--heartbeat-interval", "500ms", "--election-timeout", "300ms"}), 2, "heartbeat");
   check_refused(node_command(directory.path(), {"--max-value-size", "16777217"}), 2, "max-value-size");
   check_refused(node_command(directory.path(), {"--read-mode", "stale"}), 2, "read-mode");
   check_refused(node_command(directory.path(), {"--initial-cluster", "n2=127.0.0.1:" + std::to_string(free_port())}), 2, "n1");

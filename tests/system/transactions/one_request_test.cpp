@@ -34,7 +34,7 @@ cluster& one_log() {
 
 // Heartbeats go before requests. On a busy machine, those of 16 logs at the usual rate leave a sanitized node no time.
 cluster& many_logs() {
-  static cluster nodes({.node_arguments = {"--election-timeout", "3000", "--heartbeat-interval", "500", "--logs", "own"}});
+  static cluster nodes({.node_arguments = {"--election-timeout", "3000", "--heartbeat-interval", "500ms", "--logs", "own"}});
   return started(nodes);
 }
 
@@ -192,7 +192,7 @@ CAF_TEST(it waits for a lock until its timeout) {
   older.began_at = timestamp_at(static_cast<std::uint64_t>(now.count() - 1'000));
   auto holder = db.begin(older);
   CAF_REQUIRE(holder && holder->set({.key = "held", .value = "5"}).has_value());
-  const auto late = run_as(db, 100, 1, "BEGIN (timeout=200, autoCommit=true) SET held 0 END");
+  const auto late = run_as(db, 100, 1, "BEGIN (timeout=200ms, autoCommit=true) SET held 0 END");
   CAF_CHECK(!late && late.error().code == errc::aborted);
 
   auto waiting = std::async(std::launch::async,

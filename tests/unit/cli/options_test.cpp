@@ -47,9 +47,9 @@ CAF_TEST(general options in every spelling) {
   CAF_CHECK_EQUAL(joined(good({"--connect=a:1"}).endpoints), "[a:1]");
   CAF_CHECK(good({"--format", "json"}).format == output_format::json);
   CAF_CHECK(good({"--format=console"}).format == output_format::console);
-  CAF_CHECK_EQUAL(good({"--timeout", "1"}).timeout.count(), 1);
+  CAF_CHECK_EQUAL(good({"--timeout", "1ms"}).timeout.count(), 1);
   CAF_CHECK_EQUAL(good({"--timeout", "60000"}).timeout.count(), 60'000);
-  CAF_CHECK_EQUAL(joined(good({"-e", "get a", "--timeout", "9", "-e", "# b"}).commands), "[get a][# b]");
+  CAF_CHECK_EQUAL(joined(good({"-e", "get a", "--timeout", "9ms", "-e", "# b"}).commands), "[get a][# b]");
   CAF_CHECK(std::holds_alternative<help_request>(parse_options({"--get", "a", "--help"})));
   CAF_CHECK(std::holds_alternative<version_request>(parse_options({"--version"})));
 }
@@ -236,14 +236,15 @@ CAF_TEST(a variable that is nearly a setting is refused) {
                   "");
 }
 
-CAF_TEST(an option that became the value is told of) {
-  const auto doubt = [](const arguments& given) { return std::get<kv::statement>(good(given).one_shot.value()).doubt; };
-  CAF_CHECK_EQUAL(doubt({"set", "leader", "nx", "ex", "30s"}),
-                  "nx is taken for the VALUE, not for an option; a variable that may be empty needs quotes");
-  CAF_CHECK_EQUAL(doubt({"--set", "leader", "--value", "--nx"}),
-                  "--nx is taken for the --value, not for an option; a variable that may be empty needs quotes");
-  CAF_CHECK_EQUAL(doubt({"lock", "shared", "ex", "30s"}),
-                  "shared is taken for the NAME, not for an option; a variable that may be empty needs quotes");
+CAF_TEST(a word that may be an option or a value is refused) {
+  const auto doubt = [](const arguments& given) {
+    const auto parsed = parse_options(given);
+    const auto* wrong = std::get_if<usage_error>(&parsed);
+    return wrong != nullptr ? wrong->message : "";
+  };
+  CAF_CHECK(doubt({"set", "leader", "nx", "ex", "30s"}).contains("nx may be the option or the VALUE; for the option, give the VALUE before it, and for the text, write 'nx'"));
+  CAF_CHECK(doubt({"--set", "leader", "--value", "--nx"}).ends_with("for the text, write --value=--nx"));
+  CAF_CHECK(doubt({"lock", "shared", "ex", "30s"}).contains("shared may be the option or the NAME"));
   for (const arguments& clear : {arguments{"set", "leader", "", "nx"}, {"set", "leader", "n1", "nx"}, {"set", "k", "session"},
                                  {"set", "k", "nx", "nx"}, {"--set", "k", "--value", "nx", "--nx"}, {"get", "nx"}})
     CAF_CHECK_EQUAL(doubt(clear), "");

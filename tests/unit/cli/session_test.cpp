@@ -217,35 +217,31 @@ CAF_TEST(a transaction changes nothing where a condition does not hold) {
       {"set seat ben nx\nbegin\nset bill 100\ncommit\n", true},
   };
   for (const auto& row : table) {
-    for (const bool is_checked : {false, true}) {
-      for (const auto policy : {error_policy::roll_back, error_policy::go_on}) {
-        std::vector<std::string> asked;
-        session s(
-            [&](const request& what) {
-              const auto& statement = std::get<kv::statement>(what);
-              asked.push_back(statement.op_name);
-              outcome answered = kv::get_response{};
-              if (statement.op_name == "begin") answered = begun_answer{"t"};
-              if (statement.op_name == "commit") answered = kv::commit_response{};
-              if (statement.op_name == "rollback") answered = kv::rollback_response{};
-              if (statement.op_name == "set") answered = kv::set_response{.is_set = statement.key == "bill", .revision = 0};
-              if (statement.op_name == "extend") answered = kv::extend_response{};
-              if (statement.op_name == "delete") answered = kv::delete_response{};
-              return to_answer(what, std::move(answered), std::chrono::steady_clock::now());
-            },
-            {output_format::console, list_footer::shown}, output, error_output);
-        s.set_policy(policy);
-        if (is_checked) s.set_checked();
-        std::istringstream input(row.commands);
-        s.run_lines(input);
-        s.end(error_output);
-        const bool is_kept = row.is_committed || policy == error_policy::go_on;
-        CAF_CHECK_EQUAL(asked.back(), is_kept ? "commit" : "rollback");
-        // With --check it is the condition's exit status that counts.
-        CAF_CHECK_EQUAL(s.has_failed(), !is_kept && !is_checked);
-        if (!is_kept) CAF_CHECK(s.has_no());
-        error_output.str("");
-      }
+    for (const auto policy : {error_policy::roll_back, error_policy::go_on}) {
+      std::vector<std::string> asked;
+      session s(
+          [&](const request& what) {
+            const auto& statement = std::get<kv::statement>(what);
+            asked.push_back(statement.op_name);
+            outcome answered = kv::get_response{};
+            if (statement.op_name == "begin") answered = begun_answer{"t"};
+            if (statement.op_name == "commit") answered = kv::commit_response{};
+            if (statement.op_name == "rollback") answered = kv::rollback_response{};
+            if (statement.op_name == "set") answered = kv::set_response{.is_set = statement.key == "bill", .revision = 0};
+            if (statement.op_name == "extend") answered = kv::extend_response{};
+            if (statement.op_name == "delete") answered = kv::delete_response{};
+            return to_answer(what, std::move(answered), std::chrono::steady_clock::now());
+          },
+          {output_format::console, list_footer::shown}, output, error_output);
+      s.set_policy(policy);
+      std::istringstream input(row.commands);
+      s.run_lines(input);
+      s.end(error_output);
+      const bool is_kept = row.is_committed || policy == error_policy::go_on;
+      CAF_CHECK_EQUAL(asked.back(), is_kept ? "commit" : "rollback");
+      CAF_CHECK(!s.has_failed());
+      if (!row.is_committed) CAF_CHECK(s.has_refusal());
+      error_output.str("");
     }
   }
 }
@@ -320,32 +316,18 @@ CAF_TEST(keys with longer names are remarked on) {
                   "-- 3 keys start with a/: scan by prefix lists them\n");
 }
 
-CAF_TEST(an option that became text is remarked on) {
-  std::ostringstream asides;
-  const auto make_session = [&] { return session(answer_absent, {output_format::console, list_footer::shown}, output, error_output, &asides); };
-  const auto remarks = [&](const std::string& lines) {
-    asides.str("");
-    auto s = make_session();
-    s.set_confirmation([](const std::string&) { return false; });
-    std::istringstream input(lines);
-    s.run_lines(input);
-    return asides.str();
+CAF_TEST(a line that may be meant otherwise is not run) {
+  const auto refusal_of = [&](const std::string& line) {
+    error_output.str("");
+    make().run_line(line, 1);
+    return error_output.str();
   };
-  const std::string ending = ", not for an option; a variable that may be empty needs quotes\n";
-  CAF_CHECK_EQUAL(remarks("set k nx ex 30s\nset k xx\n"), "-- nx is taken for the VALUE" + ending);
-  CAF_CHECK_EQUAL(remarks("eset k session\n"), "-- session is taken for the VALUE" + ending);
-  CAF_CHECK_EQUAL(remarks("delete by prefix yes\n"), "-- yes is taken for the PREFIX" + ending);
-  for (const std::string clear : {"set k 'nx'\n", "set k \"\" nx\n", "set k nx nx\n", "set nx v\n#", "get yes\n", "keys limit 5\n"})
-    CAF_CHECK_EQUAL(remarks(clear), clear.starts_with("set nx") ? "-- nx is taken for the KEY" + ending : "");
-  // A watch might never end, so this comes before it.
-  asides.str("");
-  auto s = make_session();
-  s.set_watcher([&](const request& asked, const watch_printer&) {
-    CAF_CHECK_EQUAL(asides.str(), "-- state is taken for the KEY" + ending);
-    return to_answer(asked, watched_answer{}, std::chrono::steady_clock::now());
-  });
-  s.run_line("watch state", 1);
-  CAF_CHECK_EQUAL(asides.str(), "-- state is taken for the KEY" + ending);
+  for (const auto* line : {"set k nx ex 30s", "set k xx", "eset k session", "delete by prefix yes", "set nx v", "watch state"})
+    CAF_CHECK(refusal_of(line).contains(" may be the option or the "));
+  for (const auto* line : {"set k 'nx'", "set k \"\" nx", "set k nx nx", "get yes", "keys limit 5"}) CAF_CHECK_EQUAL(refusal_of(line), "");
+  for (const auto* line : {"SET a 1 EX 3600", "extend a 3600", "eextend a 3600", "lock a ex 3600", "relock a 7 3600", "lock a wait 3600", "atomic 'set a 1 ex 3600'"})
+    CAF_CHECK(refusal_of(line).ends_with("the time 3600 has no unit, and may mean seconds or milliseconds; write 3600s or 3600ms\n"));
+  for (const std::string clear : {"ex 3600s", "ex 3600ms", "ex 1500", "ex 10000", "ex 3600000", "cmp 3600"}) CAF_CHECK_EQUAL(refusal_of("set a 1 " + clear), "");
 }
 
 CAF_TEST(reads as of a moment need no commit) {
@@ -407,30 +389,17 @@ CAF_TEST(many keys are deleted where somebody says yes) {
   CAF_CHECK_EQUAL(question, "delete 3 keys? [y/N] ");
 }
 
-CAF_TEST(commands under way at once are answered in their order) {
-  // Answers when it is told to, the last one first.
-  std::vector<std::function<void()>> waiting;
-  std::size_t most = 0;
-  const auto start = [&](const request& what, std::function<void(outcome)> done) {
-    const auto& statement = std::get<kv::statement>(what);
-    const auto revision = std::stoll(statement.key->substr(1));
-    waiting.push_back([done = std::move(done), revision] { done(kv::get_response{.revision = revision}); });
-    most = std::max(most, waiting.size());
-    if (waiting.size() < 4 && revision < 9) return;
-    for (auto next = waiting.rbegin(); next != waiting.rend(); ++next) (*next)();
-    waiting.clear();
-  };
+CAF_TEST(each command of a batch whose outcome is unknown says so and none is repeated) {
+  std::size_t sent = 0;
   auto s = make();
-  std::istringstream input("get k1\nget k2\nget k3\nget k4\nget k5\n# nothing\nget k6\nget k9\nget late\n");
-  s.run_lines_at_once(input, [&](const request& what, std::function<void(outcome)> done) {
-    if (std::get<kv::statement>(what).key == "late") return done(error{errc::timeout, "late"});
-    start(what, std::move(done));
+  std::istringstream input("add a 1\nadd b 1\n# nothing\nadd c 1\nadd a 1\n");
+  s.run_lines_at_once(input, [&](const request& what, const std::function<void(outcome)>& done) {
+    const auto* batch = command_of<kv::atomic_command>(what);
+    sent += batch != nullptr ? batch->operations.size() : 1;
+    done(error{errc::timeout, "late"});
   }, {});
-  std::string shown = output.str();
-  for (std::size_t at = 0; (at = shown.find(" not found ", at)) != std::string::npos;) shown.erase(at, shown.find('\n', at) - at);
-  CAF_CHECK_EQUAL(shown, "r1\nr2\nr3\nr4\nr5\nr6\nr9\n");
-  CAF_CHECK_EQUAL(error_output.str(), "error: timeout: late\n");
-  CAF_CHECK_EQUAL(most, 4u);
+  CAF_CHECK_EQUAL(sent, 4u);
+  CAF_CHECK_EQUAL(std::ranges::count(error_output.str(), '\n'), 4);
   CAF_CHECK(s.has_failed());
 }
 
@@ -500,51 +469,19 @@ CAF_TEST(an input without a command is remarked) {
   }
 }
 
-CAF_TEST(what was perhaps meant otherwise is remarked once) {
-  std::ostringstream asides;
-  session s([](const request& asked) { return to_answer(asked, kv::set_response{.is_set = true, .revision = 0}, std::chrono::steady_clock::now()); },
-            {output_format::console, list_footer::shown}, output, error_output, &asides);
-  s.run_line("set a 1 ex 60", 1);
-  s.run_line("set b 1 ex 60", 2);
-  s.run_line("set c 1 ex 60s", 3);
-  CAF_CHECK_EQUAL(asides.str(), "-- a expires in 60 ms; for seconds write 60s\n");
-}
-
-CAF_TEST(a plain number that looks like seconds is remarked) {
-  const auto remark_on = [&](const std::string& line) {
-    std::ostringstream asides;
-    session s([](const request& asked) { return to_answer(asked, kv::set_response{.is_set = true, .revision = 0}, std::chrono::steady_clock::now()); },
-              {output_format::console, list_footer::shown}, output, error_output, &asides);
-    s.run_line(line, 1);
-    return asides.str();
-  };
-  for (const auto* line : {"SET a 1 EX 3600", "extend a 3600", "eextend a 3600", "lock a ex 3600", "relock a 7 3600"})
-    CAF_CHECK_EQUAL(remark_on(line), "-- the expiry 3600 has no unit, so it means 3600 ms; for seconds write 3600s\n");
-  for (const std::string seconds : {"1800", "86400", "604800", "2592000", "31536000"}) CAF_CHECK_NOT_EQUAL(remark_on("set a 1 ex " + seconds), "");
-  for (const std::string clear : {"ex 3600s", "ex 3600ms", "ex 1500", "ex 30000", "ex 3600000", "ex 86400000", "cmp 3600"})
-    CAF_CHECK_EQUAL(remark_on("set a 1 " + clear), "");
-}
-
-CAF_TEST(an undo that only showed the differences is remarked) {
+CAF_TEST(an undo without consent fails) {
   std::ostringstream asides;
   const auto plan = std::make_shared<change_plan>();
   plan->differences.add({.present = kv::listed_key{.key = "a", .value = "1", .revision = 0}});
   session s([&](const request& asked) { return to_answer(asked, undo_answer{plan}, std::chrono::steady_clock::now()); },
             {output_format::console, list_footer::shown}, output, error_output, &asides);
   s.run_line("undo a as of 1s yes", 1);
+  s.run_line("undo a as of 1s preview", 2);
   CAF_CHECK_EQUAL(asides.str(), "");
-  s.run_line("undo a as of 1s", 2);
-  CAF_CHECK_EQUAL(asides.str(), "-- nothing was changed; write yes at the end to do it\n");
   CAF_CHECK(!s.has_failed());
-}
-
-CAF_TEST(a lock that expires at once is remarked) {
-  std::ostringstream asides;
-  session s([](const request& asked) { return to_answer(asked, locked_answer{timestamp{7}, nullptr, true}, std::chrono::steady_clock::now()); },
-            {output_format::console, list_footer::shown}, output, error_output, &asides);
-  s.run_line("lock a ex 60s", 1);
-  s.run_line("lock b ex 60", 2);
-  CAF_CHECK_EQUAL(asides.str(), "-- b expires in 60 ms; for seconds write 60s\n");
+  s.run_line("undo a as of 1s", 3);
+  CAF_CHECK(asides.str().starts_with("-- nothing was changed; write yes at the end to do it, or preview"));
+  CAF_CHECK(s.has_failed());
 }
 
 CAF_TEST(what ends with a command that is alone is remarked where it began) {

@@ -73,7 +73,7 @@ CAF_TEST(without options the defaults of config/kahuna-node.conf hold) {
 CAF_TEST(every option can be given) {
   const auto options = options_of({"--node-id", "n2", "--listen=0.0.0.0:5000", "--http", "off", "--data-dir", "/d", "--initial-cluster",
                                    "n1=h1:4870,n2=h2:5000,n3=[::1]:4870", "--partitions", "8", "--replication-factor", "2",
-                                   "--heartbeat-interval", "20", "--election-timeout", "200", "--read-mode", "lease", "--logs", "own",
+                                   "--heartbeat-interval", "20ms", "--election-timeout", "200ms", "--read-mode", "lease", "--logs", "own",
                                    "--max-value-size", "16777216", "--history-max-revisions", "5", "--history-max-age", "1000ms",
                                    "--ephemeral-max-bytes", "2 GiB", "--partition-threads", "0", "--rejoin", "--first-start", "--log-level", "debug",
                                    "--log-format", "json"});
@@ -169,7 +169,7 @@ CAF_TEST(what is wrong is named with where it stands) {
 }
 
 CAF_TEST(what does not fit together is refused) {
-  check_refused({"--heartbeat-interval", "150"}, {"--election-timeout", "--heartbeat-interval"});
+  check_refused({"--heartbeat-interval", "150ms"}, {"--election-timeout", "--heartbeat-interval"});
   check_refused({"--replication-factor", "2"}, {"--replication-factor", "1 member"});
   check_refused({"--join", "h1:4870", "--replication-factor", "3"}, {"a node that joins", "cluster set replication-factor"});
   check_refused({"--initial-cluster", "n2=h:1"}, {"--initial-cluster", "n1"});
@@ -346,9 +346,9 @@ CAF_TEST(a node is open or secured and says which) {
 }
 
 CAF_TEST(the options that all nodes share are written as they can be given) {
-  CAF_CHECK(common_options(options_of({"--election-timeout", "300"})).empty());
+  CAF_CHECK(common_options(options_of({"--election-timeout", "300ms"})).empty());
   const auto given =
-      options_of({"--election-timeout", "2000", "--heartbeat-interval", "150", "--logs", "own", "--max-value-size", "2097152"});
+      options_of({"--election-timeout", "2000", "--heartbeat-interval", "150ms", "--logs", "own", "--max-value-size", "2097152"});
   const arguments written{"--election-timeout 2s", "--heartbeat-interval 150ms", "--logs own", "--max-value-size 2MiB"};
   CAF_CHECK(common_options(given) == written);
   CAF_CHECK(common_options(options_of({"--max-value-size", "1000"})) == arguments{"--max-value-size 1000"});
@@ -362,7 +362,7 @@ CAF_TEST(a wrong time is answered with examples and without the limit of its typ
 }
 
 CAF_TEST(an error shows only examples that the option would take) {
-  check_refused({"--election-timeout", "5"}, {"; give one in that range, such as 300ms or 5s"});
+  check_refused({"--election-timeout", "5ms"}, {"; give one in that range, such as 300ms or 5s"});
   check_refused({"--max-value-size", "32MiB"}, {"; give one in that range, such as 512KiB or 2MiB"});
   check_refused({"--max-value-size", "much"}, {"; give a whole number with a unit, such as 512KiB or 2MiB"});
   check_refused({"--memory", "1.5GiB"}, {"is not a size; give a whole number with a unit"});

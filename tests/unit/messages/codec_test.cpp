@@ -478,11 +478,16 @@ CAF_TEST(the bytes of questions about leaderships are what they were) {
   CAF_CHECK_EQUAL(hex(encode(leadership_answer{300, {partition_id{5}}})), "00" "ac02" "01" "05");
 }
 
-CAF_TEST(the bytes of ranges and remarks and locks of buckets are what they were) {
+CAF_TEST(the bytes of ranges and locks of buckets are what they were) {
   check_grown(kv::get_by_bucket_request{.bucket = "b", .before = "k", .is_reversed = true}, "03", "016b01" "00");
   check_grown(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "03", "016b01" "00");
-  check_grown(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
   check_grown(routing::leader_setting{.zone = "z"}, "01", "017a");
+}
+
+CAF_TEST(the remarks in a stored answer of a script are skipped) {
+  auto bytes = encode(kv::script_response{.line = 7});
+  bytes.replace(bytes.size() - 1, 1, std::string("\x01\x00\x01m\x02\x03", 6));
+  CAF_CHECK(decode<kv::script_response>(bytes).value() == kv::script_response{.line = 7});
 }
 
 CAF_TEST(the bytes of queued reservations and of the age of promises are what they were) {

@@ -32,28 +32,6 @@ const auto start = security_monitor::clock::time_point(1000h);
 
 }  // namespace
 
-CAF_TEST(an open node beyond loopback logs a warning once an hour) {
-  recording_log log;
-  security_monitor watch;
-  watch.begin(log, nullptr, {false, false, false}, "0.0.0.0:4870", start);
-  CAF_CHECK_EQUAL(log.count("open to everybody"), 1u);
-  for (auto after = 0min; after < 60min; after += 10min) CAF_CHECK(!watch.look(start + after));
-  CAF_CHECK_EQUAL(log.count("open to everybody"), 1u);
-  watch.look(start + 60min);
-  CAF_CHECK_EQUAL(log.count("open to everybody"), 2u);
-}
-
-CAF_TEST(no warning is logged if only this machine can connect or the operator chose to be open) {
-  recording_log log;
-  for (const security_monitor::openness how :
-       {security_monitor::openness{true, false, false}, security_monitor::openness{false, true, false}}) {
-    security_monitor watch;
-    watch.begin(log, nullptr, how, "0.0.0.0:4870", start);
-    watch.look(start + 5h);
-  }
-  CAF_CHECK(log.events.empty());
-}
-
 CAF_TEST(a certificate that expires soon is reported daily until it is renewed) {
   const certificate_folder certs;
   const auto folder = certs.make(owner_kind::node, "n1", {.node = 24h * 20});
@@ -61,7 +39,7 @@ CAF_TEST(a certificate that expires soon is reported daily until it is renewed) 
   CAF_REQUIRE(files);
   recording_log log;
   security_monitor watch;
-  watch.begin(log, *files, {false, false, false}, "0.0.0.0:4870", start);
+  watch.begin(log, *files, false, "0.0.0.0:4870");
   const auto trouble = watch.look(start);
   CAF_REQUIRE(trouble);
   CAF_CHECK(trouble->contains("expires in 19 days; renew it"));
@@ -72,7 +50,6 @@ CAF_TEST(a certificate that expires soon is reported daily until it is renewed) 
   certs.make(owner_kind::node, "n1");
   CAF_CHECK(watch.look(start + 25h) == std::optional<std::string>(""));
   CAF_CHECK_EQUAL(log.count("certificates renewed"), 1u);
-  CAF_CHECK_EQUAL(log.count("open to everybody"), 0u);
 }
 
 CAF_TEST(an incomplete set of files is reported and not used) {
@@ -83,7 +60,7 @@ CAF_TEST(an incomplete set of files is reported and not used) {
   const auto before = (*files)->current();
   recording_log log;
   security_monitor watch;
-  watch.begin(log, *files, {false, false, false}, "0.0.0.0:4870", start);
+  watch.begin(log, *files, false, "0.0.0.0:4870");
   watch.look(start);
   std::filesystem::copy_file(certs.make(owner_kind::node, "n2") + "/tls.key", folder + "/tls.key",
                              std::filesystem::copy_options::overwrite_existing);

@@ -85,7 +85,7 @@ void apply_entry(data_store& store, const std::vector<kv::mutation>& mutations, 
 // The expected list, derived from the entries.
 struct model {
   void take(const std::vector<kv::mutation>& mutations) {
-    for (const auto& [key, version] : mutations) {
+    for (const auto& [key, version, replaced] : mutations) {
       if (version.expires_at_ms != 0) rows[{timestamp_at(version.expires_at_ms), key, kind::expires}] = version.revision;
       if (version.created != version.modified) continue;
       rows[{version.created, key, version.is_tombstone ? kind::deleted : kind::set}] = version.revision;

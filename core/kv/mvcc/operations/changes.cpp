@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <ranges>
 #include <string>
-#include <unordered_set>
+#include <unordered_map>
 #include <utility>
 
 #include "core/base/range_set.hpp"
@@ -128,14 +129,14 @@ class changes_builder {
         change.kind = change_kind::expired;
         break;
       }
-      // With the expiry that the version has now, even if it was extended again since: a client that reads no further must not
-      // take the key for expired.
       case change_row::kind::extended: {
         const auto extended = store_.at_revision(row.key, row.revision);
         if (!extended) return extended.error();
         if (!*extended) return std::optional<key_change>();
+        const auto then = store_.expiry_at(row.key, **extended, row.stamp);
+        if (!then) return then.error();
         change.is_extension = true;
-        change.expires_at_ms = (*extended)->expires_at_ms;
+        change.expires_at_ms = then->expires_at_ms;
         change.is_of_session = (*extended)->is_of_session;
         break;
       }
@@ -152,8 +153,10 @@ class changes_builder {
           change.kind = change_kind::expired;
           break;
         }
+        const auto then = store_.expiry_at(row.key, **set, row.stamp);
+        if (!then) return then.error();
         change.value = (*set)->value;
-        change.expires_at_ms = (*set)->expires_at_ms;
+        change.expires_at_ms = then->expires_at_ms;
         change.is_of_session = (*set)->is_of_session;
         break;
       }
@@ -304,16 +307,21 @@ key_change present_key(std::string_view key, const version& there) {
 }
 
 void leave_out_superseded(std::vector<key_change>& changes) {
-  std::unordered_set<std::string_view> seen;
-  std::vector<bool> is_last(changes.size());
-  // Extensions come last: the change that set a version has its value, and tells the newest expiry too.
-  for (const bool is_extension : {false, true})
-    for (auto i = changes.size(); i-- > 0;)
-      if (changes[i].is_extension == is_extension) is_last[i] = seen.insert(changes[i].key).second;
+  std::unordered_map<std::string_view, std::size_t> last;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto place = last.try_emplace(changes[i].key, i).first;
+    auto& earlier = changes[place->second];
+    // The change that set a version stays, because it has the value.
+    if (changes[i].is_extension && !earlier.is_extension)
+      earlier.expires_at_ms = changes[i].expires_at_ms;
+    else
+      place->second = i;
+  }
+  auto places = last | std::views::values | std::ranges::to<std::vector>();
+  std::ranges::sort(places);
   std::vector<key_change> kept;
-  kept.reserve(seen.size());
-  for (std::size_t i = 0; i < changes.size(); ++i)
-    if (is_last[i]) kept.push_back(std::move(changes[i]));
+  kept.reserve(places.size());
+  for (const auto place : places) kept.push_back(std::move(changes[place]));
   changes = std::move(kept);
 }
 

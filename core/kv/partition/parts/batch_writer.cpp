@@ -108,7 +108,8 @@ std::optional<error> batch_writer::why_not_written(const partition_request& requ
   const bool is_large = (adds_data(request.op) && !only_shortens_lives(request.op, context_.store, context_.time.last_ms())) ||
                         request.receipt.size() > receipt_bytes_on_full_disks_max;
   if (!is_large || KAHUNA_PLANTED("partition.full_disks_take_data")) return std::nullopt;
-  return context_.room.misses_nodes ? disks_full_and_nodes_down(context_.id) : disks_full(context_.id);
+  return context_.room.misses_nodes ? disks_full_and_nodes_down(context_.id)
+                                    : disks_full(context_.id, context_.room.history_advice);
 }
 
 std::optional<error> batch_writer::why_window_is_full(const partition_request& request) const {
@@ -172,12 +173,22 @@ void batch_writer::write(const std::string& key, version effect, bool keeps_sess
     const bool is_of_session = services_.sessions.key_written(key, effect.created, attaching, keeps_session, context_.time.now);
     effect.is_of_session = is_of_session && !KAHUNA_PLANTED("version.session_forgotten");
   }
+  const auto former = expiry_replaced_by(key, effect);
   contents_.persistent.write(key, effect, proposals.last(), unix_ms(context_.time.stamp));
   services_.transactions.note_modified(durability::persistent, key, proposals.batch().stamp);
   if (replaced != nullptr)
     *replaced = std::move(effect);
   else
-    proposals.batch().mutations.push_back({key, std::move(effect)});
+    proposals.batch().mutations.push_back({key, std::move(effect), former});
+}
+
+// Returns nothing unless the effect is an extension. The key's next reader reports damage.
+std::optional<former_expiry> batch_writer::expiry_replaced_by(const std::string& key, const version& effect) {
+  if (effect.modified == effect.created || !context_.store.keeps_former_expiries()) return std::nullopt;
+  const auto before = contents_.persistent.written(key, 0);
+  if (!before || !before->newest) return std::nullopt;
+  if (KAHUNA_PLANTED("history.former_expiry_not_kept")) return former_expiry{before->newest->modified, effect.expires_at_ms};
+  return former_expiry{before->newest->modified, before->newest->expires_at_ms};
 }
 
 // Returns the key's version in the open batch, whose place the new one takes. If it has none, the entry removes the former

@@ -95,6 +95,7 @@ class batch_writer final : public etcd::host {
   operation_response answer_again(const partition_request& request, const write_result& result) const;
   bool answer_gone(const partition_request& request, const write_result& result);
   version* replaced_without_history(const std::string& key);
+  std::optional<former_expiry> expiry_replaced_by(const std::string& key, const version& effect);
 
   partition_context& context_;
   partition_contents& contents_;

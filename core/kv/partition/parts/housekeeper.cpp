@@ -34,7 +34,9 @@ void housekeeper::on_setting(const routing::history_setting& setting) {
   const auto in_force = routing::with_internal_rules(setting);
   history_.limit(in_force);
   contents_.held.on_rules(in_force.rules);
-  services_.etcd_keys->limit_history(limits_by(setting, context_.options.history).age_ms_max);
+  // The limit on revisions does not apply to etcd's keys.
+  const auto age_ms_max = limits_by(setting, context_.options.history).age_ms_max;
+  services_.etcd_keys->limit_history(age_ms_max, !setting.may_give_way.value_or(age_ms_max == 0));
   if (!serving_.fault() && !contents_.is_storing_ahead()) context_.store.erase_old_changes();
 }
 

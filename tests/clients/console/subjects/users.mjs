@@ -122,9 +122,19 @@ export default {
     await asBen(page);
     await sees(page, 'confidential');
     admin('revoke read on prefix shop/ from ben');
-    await button(page, 'Find').click();
     await sees(page, 'This could not be read.');
     assert.doesNotMatch(await page.content(), /confidential/);
+  }),
+
+  'a logout ends the token': onSecuredNode(async (admin, open) => {
+    const page = await open('/keys');
+    await addUser(admin, 'ann', everything)(page);
+    const token = await page.evaluate(() => localStorage.getItem('kahuna-token:/'));
+    const status = () => page.evaluate(async Authorization => (await fetch('v1/keys', { headers: { Authorization } })).status, `Bearer ${token}`);
+    assert.equal(await status(), 200);
+    await button(page, 'Log out').click();
+    await button(page, 'Log in').waitFor();
+    assert.equal(await status(), 401);
   }),
 
   'commands in Access run in turn, however quickly they are entered': onSecuredNode(async (admin, open) => {

@@ -43,6 +43,23 @@ export default {
     await sees(page, 'No keys here.');
   },
 
+  async 'only the confirmed keys of a folder are deleted, and they can be restored'() {
+    const operations = Array.from({ length: 501 }, (_, i) => ({ op: 'set', key: `confirmed/${i}`, value: 'old' }));
+    await http('POST', 'transaction', JSON.stringify({ operations }));
+    const page = await open('/keys?prefix=confirmed%2F', { mayChange: true });
+    await page.getByRole('button', { name: 'Delete all below' }).click();
+    await question(page).getByRole('textbox').fill('501');
+    await set('confirmed/late', 'new');
+    await button(question(page), 'Delete').click();
+    await sees(page, '501 keys were deleted.');
+    assert.equal((await command('count', 'confirmed/')).count, 1);
+    await set('confirmed/later', 'new');
+    await button(page, 'Restore them …').click();
+    await button(page, 'Write these 501 changes').click();
+    await sees(page, '501 keys are as they were then');
+    assert.equal((await command('count', 'confirmed/')).count, 503);
+  },
+
   async '"Bring back" shows the differences, then writes them'() {
     const { modified } = await set('limits/a', '1');
     await set('limits/a', '2');

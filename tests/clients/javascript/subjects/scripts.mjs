@@ -1,4 +1,4 @@
-import { assert, despiteStandstills, eventually, failure, gate, kahuna, range } from '../support.mjs';
+import { assert, despiteStandstills, eventually, failure, gate, kahuna } from '../support.mjs';
 
 const { Aborted, ConditionFailed, InvalidArgument, InvalidScript, Lost, RequestTimeout, ResultOmitted, RolledBack, op } = kahuna;
 const { ScriptFailed, ScriptThrown } = kahuna;
@@ -25,33 +25,14 @@ export async function resultsAreExact(f) {
 export async function wholeNumbersStayExact(f) {
   const exact = n => (Number.isSafeInteger(Number(n)) ? Number(n) : n);
   for (const n of [2n ** 53n - 1n, 2n ** 53n, 2n ** 53n + 1n, -(2n ** 53n), 2n ** 63n - 2n, -(2n ** 63n)])
-    assert.deepEqual(await f.db.script('STRICT RETURN [@n + 0, @n + 1]', { n: exact(n) }), [exact(n), exact(n + 1n)]);
-  for (const n of [2n ** 63n - 1n, 2n ** 63n]) await assert.rejects(f.db.script('STRICT RETURN @n + 1', { n }), ScriptFailed);
-  assert.equal(await f.db.script('STRICT EXISTS @key', { key: f.key('absent') }), false);
+    assert.deepEqual(await f.db.script('RETURN [@n + 0, @n + 1]', { n: exact(n) }), [exact(n), exact(n + 1n)]);
+  for (const n of [2n ** 63n - 1n, 2n ** 63n]) await assert.rejects(f.db.script('RETURN @n + 1', { n }), ScriptFailed);
+  assert.equal(await f.db.script('EXISTS @key', { key: f.key('absent') }), false);
 }
 
-export async function eachRemarkIsAWarningOnce(f) {
-  const output = await f.program(`
-    process.on('warning', warning => console.log(warning.name, warning.message.split(',')[0]));
-    const ends = ['', 'THROW "no"', 'RETURN 1 / 0', 'ROLLBACK'];
-    for (const [lines, end] of [...ends.entries(), ...ends.entries()]) {
-      const text = '\\n'.repeat(lines) + "LET key = 'a' GET key " + end;
-      await db.script(end === 'ROLLBACK' ? 'BEGIN ' + text + ' END' : text).catch(() => {});
-    }`);
-  assert.deepEqual(output.split('\n'), [1, 2, 3, 4].map(line => `ScriptWarning line ${line}`));
-}
-
-export async function onlyRecentRemarksAreRemembered(f) {
-  const proxy = await f.proxy();
-  const remarked = lines => call =>
-    call.answer(200, { status: 'committed', remarks: lines.map(line => ({ message: 'misleading', line, column: 1 })) });
-  proxy.once(whole, remarked([1500, 0]));
-  proxy.once(whole, remarked(range(2000)));
-  assert.equal(await f.program(`
-    let count = 0;
-    process.emitWarning = () => count++;
-    for (const round of [1, 2]) await db.script('RETURN 1');
-    console.log(count);`, { address: proxy.url }), '2001');
+export async function aMisleadingScriptIsNotRun(f) {
+  await assert.rejects(f.db.script("SET @key 1 LET key = 'a' GET key", { key: f.key('k') }), InvalidScript);
+  assert.equal(await f.db.get(f.key('k')), null);
 }
 
 export async function parametersArriveAsText(f) {

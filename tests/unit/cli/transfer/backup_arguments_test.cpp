@@ -90,11 +90,9 @@ CAF_TEST(an error says which word was expected) {
   CAF_CHECK_EQUAL(why_not({"restore", "dir", "etcd"}), "expected key, by bucket or by prefix after etcd");
 }
 
-CAF_TEST(a time without a unit draws a remark) {
-  const auto doubts = backup_of({"backup", "dir", "keep", "7776000", "full", "24"}).doubts;
-  CAF_REQUIRE_EQUAL(doubts.size(), 2u);
-  CAF_CHECK(doubts[0].starts_with("keep 7776000 has no unit, so it is read as milliseconds (2h "));
-  CAF_CHECK(doubts[1].starts_with("full 24 has no unit, so it is read as milliseconds (24ms)"));
-  CAF_CHECK(backup_of({"backup", "dir", "keep", "14", "days", "full", "24h"}).doubts.empty());
+CAF_TEST(a time without a unit is refused) {
+  CAF_CHECK(why_not({"backup", "dir", "keep", "7776000"}).ends_with("write 7776000s or 7776000ms"));
+  CAF_CHECK(why_not({"backup", "dir", "full", "24"}).ends_with("write 24s or 24ms"));
+  CAF_CHECK_EQUAL(why_not({"backup", "dir", "keep", "14", "days", "full", "24h"}), "");
   CAF_CHECK_EQUAL(why_not({"backup", "dir", "keep", ""}), "expected a time, such as 1d, found an empty argument");
 }

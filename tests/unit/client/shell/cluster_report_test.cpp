@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "caf/test/unit_test.hpp"
+#include "client/shell/newcomer.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/output/overview_report.hpp"
 #include "core/routing/history_rules.hpp"
@@ -471,8 +472,13 @@ CAF_TEST(members on their way in or out are told apart from those that are down)
 }
 
 CAF_TEST(the command that starts a new member is whole) {
+  const auto start_command = [](const std::string& name, const std::string& address, const std::string& member, const std::string& certs, const std::string& zone = "") {
+    newcomer node{name, address, {{"node-id", name}, {"listen", address}, {"join", member}}};
+    if (!zone.empty()) node.options["zone"] = zone;
+    return shell::start_command(node, certs);
+  };
   CAF_CHECK_EQUAL(start_command("n4", "10.0.0.4:4870", "10.0.0.1:4870", ""),
-                  "kahuna-node --node-id n4 --listen 10.0.0.4:4870 --join 10.0.0.1:4870 --data-dir /var/lib/kahuna");
+                  "kahuna-node --node-id n4 --listen 10.0.0.4:4870 --join 10.0.0.1:4870 --data-dir /var/lib/kahuna --insecure");
   CAF_CHECK_EQUAL(start_command("n4", "10.0.0.4:4870", "10.0.0.1:4870", "certs/admin"),
                   "kahuna-node --node-id n4 --listen 10.0.0.4:4870 --join 10.0.0.1:4870 --data-dir /var/lib/kahuna --certs "
                   "/etc/kahuna/certs");

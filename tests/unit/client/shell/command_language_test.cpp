@@ -424,7 +424,7 @@ CAF_TEST(locks and sessions) {
       {"lock db delay 1h", 15, "1h is out of range; it must be 0 to 600000 ms"},
       {"lock db now", 9, "expected shared, of, wait, ex, delay, note or end of line, found now"},
       {"unlock db mine", 11, "expected the token of a lock, as holders shows it, found mine"},
-      {"relock db 5", 12, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found end of line"},
+      {"relock db 5", 12, "expected an expiry, such as 500ms, 60s or 5m, found end of line"},
       {"holders db 1", 12, "expected end of line, found 1"},
       {"require db", 11, "expected the token of a lock, as holders shows it, found end of line"},
       {"end", 4, "expected session, found end of line"},
@@ -456,8 +456,8 @@ CAF_TEST(what is missing or too much is pointed at) {
       {"set a 1 cmp", 12, "expected a value, found end of line"},
       {"set a 1 cmprev", 15, "expected a revision, found end of line"},
       {"set a 1 cmprev '1'", 16, "expected a revision, found quoted text"},
-      {"set a 1 ex 1.5", 12, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found 1.5"},
-      {"set a 1 ex soon", 12, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found soon"},
+      {"set a 1 ex 1.5", 12, "expected an expiry, such as 500ms, 60s or 5m, found 1.5"},
+      {"set a 1 ex soon", 12, "expected an expiry, such as 500ms, 60s or 5m, found soon"},
       {"set a 1 nx nx", 12, "nx is given twice"},
       {"set a 1 xx ex 1 XX", 17, "xx is given twice"},
       {"set a 1 cmp 1 cmp 1", 15, "cmp is given twice"},
@@ -505,7 +505,7 @@ CAF_TEST(what is missing or too much is pointed at) {
       {"add a 1.5", 7, "expected a whole number, found 1.5"},
       {"add a 1 least 2", 9, "expected min, max or end of line, found least"},
       {"add a 1 max 2 max 3", 15, "max is given twice"},
-      {"extend a", 9, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found end of line"},
+      {"extend a", 9, "expected an expiry, such as 500ms, 60s or 5m, found end of line"},
       {"extend a 1 2", 12, "expected cmp, cmprev or end of line, found 2"},
   });
 }
@@ -516,9 +516,9 @@ CAF_TEST(numbers have 64 bits) {
       {"set a 1 cmprev 9223372036854775808", 16, "number 9223372036854775808" + range},
       {"set a 1 cmprev -9223372036854775809", 16, "number -9223372036854775809" + range},
       {"get a at 99999999999999999999", 10, "number 99999999999999999999" + range},
-      {"extend a 99999999999999999999x", 10, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found 99999999999999999999x"},
-      {"extend a --1", 10, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found --1"},
-      {"extend a 0x1", 10, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found 0x1"},
+      {"extend a 99999999999999999999x", 10, "expected an expiry, such as 500ms, 60s or 5m, found 99999999999999999999x"},
+      {"extend a --1", 10, "expected an expiry, such as 500ms, 60s or 5m, found --1"},
+      {"extend a 0x1", 10, "expected an expiry, such as 500ms, 60s or 5m, found 0x1"},
   });
 }
 

@@ -67,7 +67,6 @@ CAF_TEST(atomic takes operations on single keys) {
   const kv::set_request set{
       .key = "b", .value = "x y", .space = kv::durability::ephemeral, .expires = std::chrono::milliseconds(3600)};
   CAF_CHECK((said.what == kv::command(kv::atomic_command{{kv::add_request{.key = "a", .amount = -5, .min = 0}, set}})));
-  CAF_CHECK(!said.doubt.empty());
   CAF_CHECK_EQUAL(mistake_in("atomic get a"), "8: expected a command in quotes, such as \"add a 1\", found get");
   CAF_CHECK_EQUAL(mistake_in("atomic 'get a' 'set b'"), "16: command 2: expected a value, found end of line");
   CAF_CHECK_EQUAL(mistake_in("atomic 'get a at 1'"), "8: command 1: atomic can't read the history; leave out at and as of");

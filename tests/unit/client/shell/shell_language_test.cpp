@@ -56,6 +56,9 @@ CAF_TEST(operators commands) {
   CAF_CHECK(sets_rule("cluster set history off forever no backups revisions 3", {"off", 3, 0, false}));
   CAF_CHECK(sets_rule("cluster set history a/ revisions 3", {"a/", 3, 0, true}));
   CAF_CHECK_EQUAL(asked("cluster set history a/ off").removed_rule, "a/");
+  CAF_CHECK(sets_rule("cluster set history a/ 1h or less", {"a/", 0, 3'600'000, true, true}));
+  CAF_CHECK(asked("cluster set history-max-age 1h or less").history.may_give_way == true);
+  CAF_CHECK(asked("cluster set history-max-age forever").history.may_give_way == false);
   const auto kept = asked("cluster set HISTORY-max-age 30d");
   CAF_CHECK(kept.what == inspection::set);
   CAF_CHECK_EQUAL(kept.op_name, "cluster set");
@@ -115,10 +118,10 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster list", 9, "expected transfer-leader, drain, add, remove, replace, address, set, compact, verify, promote or end of line, found list");
   check_wrong("cluster transfer-leader x n2", 25, "expected the number of a partition, found x");
   check_wrong("cluster transfer-leader 3", 26, "expected the name of a node, found end of line");
-  check_wrong("cluster add", 12, "expected NODE=HOST:PORT, found end of line");
-  check_wrong("cluster add n4", 13, "expected NODE=HOST:PORT, found n4");
-  check_wrong("cluster add =h:1", 13, "expected NODE=HOST:PORT, found =h:1");
-  check_wrong("cluster add n4=h", 13, "expected NODE=HOST:PORT, found n4=h");
+  check_wrong("cluster add", 12, "expected NODE=HOST[:PORT], found end of line");
+  check_wrong("cluster add n4", 13, "expected NODE=HOST[:PORT], found n4");
+  check_wrong("cluster add =h:1", 13, "expected NODE=HOST[:PORT], found =h:1");
+  check_wrong("cluster add n4=h", 13, "expected NODE=HOST[:PORT], found n4=h");
   check_wrong("cluster add n4=h:0", 13, "expected a port from 1 to 65535 in n4=h:0");
   check_wrong("cluster add n4=h:65536", 13, "expected a port from 1 to 65535 in n4=h:65536");
   check_wrong("cluster add n4=http://10.0.0.4:4870", 16, "http://10.0.0.4:4870 is not of the form HOST:PORT; leave out 'http://'");
@@ -135,23 +138,23 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster set leaders even", 21, "expected auto, spread or gather, found even");
   check_wrong("cluster set leader-zone", 24, "expected the name of a zone, or off, found end of line");
   check_wrong("cluster drain", 14, "expected the name of a node, found end of line");
-  check_wrong("cluster set history-max-age", 28, "expected a time such as 30d, or off, found end of line");
+  check_wrong("cluster set history-max-age", 28, "expected a time such as 30d, forever or off, found end of line");
   check_wrong("cluster set history-max-age 7", 29,
-              "7 is only 7 ms, and older revisions would be lost for good; for days write 7d, or 7ms if so little is meant");
+              "the time 7 has no unit, and older data is deleted for good; write 7d or 7ms");
   check_wrong("cluster set history a/ 604800", 24,
-              "604800 is only 604800 ms, and older revisions would be lost for good; for seconds write 604800s, or 604800ms if so little is meant");
+              "the time 604800 has no unit, and older data is deleted for good; write 604800s or 604800ms");
   check_wrong("cluster set history-max-age 6M", 29,
-              "expected a time such as 30d, or off, found 6M; M could mean minutes or months, so write min for minutes, or days as in 30d");
+              "expected a time such as 30d, forever or off, found 6M; M could mean minutes or months, so write min for minutes, or days as in 30d");
   check_wrong("cluster set history-max-age 6 months", 29,
-              "expected a time such as 30d, or off, found 6 months; months and years differ in length, so write days, as in 30d");
+              "expected a time such as 30d, forever or off, found 6 months; months and years differ in length, so write days, as in 30d");
   check_wrong("cluster set history 7d revisions 100", 21,
               "expected a prefix, found 7d; if that is the prefix, put it in quotes, or write forever after it");
-  check_wrong("cluster set history-max-age -1d", 29, "expected a time such as 30d, or off, found -1d");
+  check_wrong("cluster set history-max-age -1d", 29, "expected a time such as 30d, forever or off, found -1d");
   check_wrong("cluster set history-max-revisions 3d", 35, "expected a number of revisions, or off, found 3d");
   check_wrong("cluster set history-max-revisions -3", 35, "number -3 is out of range; it must be 0 to 9223372036854775807");
   check_wrong("cluster set history-max-revisions 3 4", 37, "expected end of line, found 4");
   check_wrong("cluster remove", 15, "expected the name of a node, found end of line");
-  check_wrong("cluster replace n2", 19, "expected NODE=HOST:PORT, found end of line");
+  check_wrong("cluster replace n2", 19, "expected NODE=HOST[:PORT], found end of line");
   check_wrong("describe", 9, "expected partition, found end of line");
   check_wrong("describe key", 10, "expected partition, found key");
   check_wrong("describe partition", 19, "expected the number of a partition, found end of line");
@@ -170,19 +173,19 @@ CAF_TEST(mistakes are told with their place) {
 
 CAF_TEST(slips in a rule of history are pointed to what was probably meant) {
   const std::string no_time = "expected a time such as 1h, forever, revisions N or off, found end of line; ";
-  const std::string taken = " is taken for a prefix; for the keys without a rule, write: cluster set history-max-";
-  check_wrong("cluster set history revisions 5", 21, "revisions" + taken + "revisions N");
-  check_wrong("cluster set history max-revisions 100", 21, "max-revisions" + taken + "revisions N");
+  const std::string taken = " as a prefix, put it in quotes; for the keys without a rule, write: cluster set history-max-";
+  check_wrong("cluster set history revisions 5", 21, "to use revisions" + taken + "revisions N");
+  check_wrong("cluster set history max-revisions 100", 21, "to use max-revisions" + taken + "revisions N");
   check_wrong("cluster set history 7d", 23,
               no_time + "7d is taken for the prefix, so name a prefix before it, or for the keys without a rule write: cluster set history-max-age 7d");
   check_wrong("cluster set history \"s/ 7d\"", 28, no_time + "all of \"s/ 7d\" is taken for the prefix, so put the time outside of the quotes");
   const auto doubt_on = [](const std::string& words) {
-    const auto doubts = asked("cluster set " + words).doubts;
-    return doubts.empty() ? "" : doubts.front();
+    const auto parsed = parse_input("cluster set " + words);
+    const auto* wrong = std::get_if<kv::syntax_error>(&parsed);
+    return wrong != nullptr ? wrong->message : "";
   };
-  CAF_CHECK_EQUAL(doubt_on("history max-age 7d"), "max-age" + taken + "age TIME");
+  CAF_CHECK_EQUAL(doubt_on("history max-age 7d"), "to use max-age" + taken + "age TIME");
   CAF_CHECK(doubt_on("history 's/*' 7d").ends_with("for all keys that start with s/, leave it out"));
-  for (const auto* words : {"history-max-age 7776000", "history s/ 7776000"})
-    CAF_CHECK(doubt_on(words).starts_with("7776000 has no unit, so it is read as milliseconds (2h "));
+  for (const auto* words : {"history-max-age 7776000", "history s/ 7776000"}) CAF_CHECK(doubt_on(words).ends_with("write 7776000s or 7776000ms"));
   for (const auto* words : {"history s/ 7d", "history s/ 7 days", "history-max-age 0", "history-max-age 7776000ms"}) CAF_CHECK_EQUAL(doubt_on(words), "");
 }

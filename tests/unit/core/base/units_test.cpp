@@ -44,11 +44,19 @@ CAF_TEST(a time in months gets advice) {
   for (const std::string text : {"", "M", "1m", "5x", "may"}) CAF_CHECK_EQUAL(advice_on_time(text), "");
 }
 
-CAF_TEST(a limit of age without a unit) {
-  for (const std::string text : {"1", "7", "30", "59999", "604800", "3599999"})
-    CAF_CHECK(doubt_age_limit(text, "keys").has_value());
-  for (const std::string text : {"0", "3600000", "604800000", "7d", "7ms", "30s", "off", "-7", ""})
-    CAF_CHECK(!doubt_age_limit(text, "keys"));
+CAF_TEST(a limit of age always needs a unit) {
+  for (const std::string text : {"1", "7", "30", "59999", "604800", "3600000", "31536000", "604800000"})
+    CAF_CHECK(why_age_needs_unit(text).has_value());
+  for (const std::string text : {"0", "7d", "7ms", "30s", "off", "-7", ""}) CAF_CHECK(!why_age_needs_unit(text));
+}
+
+CAF_TEST(a time needs a unit if it may mean seconds) {
+  for (const std::string text :
+       {"1", "60", "600", "999", "1800", "3600", "18000", "36000", "86400", "604800", "2592000", "31536000"})
+    CAF_CHECK(why_unit_is_needed(text).value_or("").ends_with("; write " + text + "s or " + text + "ms"));
+  for (const std::string text :
+       {"0", "1000", "1500", "3000", "10000", "30000", "60000", "180000", "3600000", "86400000", "60s", "-5"})
+    CAF_CHECK(!why_unit_is_needed(text));
 }
 
 CAF_TEST(sizes) {

@@ -28,7 +28,7 @@ struct horizon_fixture {
   }
 
   history_horizons node;
-  std::map<std::string, history_horizons::pressure> pressed{{"", {2}}};
+  std::map<std::string, std::size_t> pressed{{"", 2}};
 };
 
 }  // namespace
@@ -45,15 +45,14 @@ CAF_TEST(the pause begins when all have swept and is skipped if all together hav
   CAF_CHECK_EQUAL(at(100, {swept(32, 0, 2), sweeping(32)}), 32);
   const std::vector much{swept(32, 0, 2), swept(32, 500, 900)};
   CAF_CHECK_EQUAL(at(101, much), 32);
-  CAF_CHECK_EQUAL(at(130, much), 32);
-  CAF_CHECK_EQUAL(at(131, much), 16);
+  CAF_CHECK_EQUAL(at(105, much), 32);
+  CAF_CHECK_EQUAL(at(106, much), 16);
   // Reports on an earlier horizon say nothing.
   CAF_CHECK_EQUAL(at(500, much), 16);
   CAF_CHECK_EQUAL(at(501, {swept(16, 2, 2), swept(16, 0, 400)}), 8);
 }
 
 CAF_TEST(a partition that does not report delays the others by the pause) {
-  pressed[""].is_urgent = true;
   CAF_CHECK_EQUAL(at(0, {swept(32, 0, 2)}), 32);
   CAF_CHECK_EQUAL(at(4, {swept(32, 0, 2)}), 32);
   CAF_CHECK_EQUAL(at(5, {swept(32, 0, 2)}), 16);

@@ -12,16 +12,20 @@ namespace {
 constexpr std::uint64_t megabytes = 1 << 20;
 constexpr std::uint64_t an_hour = 3'600'000;
 
+const history_setting giving_way{.rules = {{"a:", 0, an_hour, true, true},
+                                           {"b:", 0, an_hour, true, true},
+                                           {"ever/", 0, 0, true, true},
+                                           {"week/", 0, 168 * an_hour, true, true}}};
+
 // Returns the pressed prefixes of a partition on three nodes, of which so many lack 100 MiB.
-std::string pressed_by(std::uint32_t short_disks, const std::vector<std::pair<std::string, std::uint64_t>>& history_mib) {
-  const history_setting setting{
-      .rules = {{"a:", 0, an_hour}, {"b:", 0, an_hour}, {"ever/", 0, 0}, {"week/", 0, 168 * an_hour}}};
+std::string pressed_by(std::uint32_t short_disks, const std::vector<std::pair<std::string, std::uint64_t>>& history_mib,
+                       const history_setting& setting = giving_way, bool is_nearly_full = true) {
   const placement held{{node_id{1}, node_id{2}, node_id{3}}, {}};
   std::map<node_id, disk_room> rooms;
   std::map<node_id, disk_shortage> shortages;
   for (std::uint32_t node = 1; node <= short_disks; ++node) {
     rooms[node_id{node}] = disk_room::tight;
-    auto& disk = shortages[node_id{node}] = {100 * megabytes};
+    auto& disk = shortages[node_id{node}] = {100 * megabytes, is_nearly_full};
     for (const auto& [prefix, mib] : history_mib) add_usage(disk.history, {{.prefix = prefix, .disk_bytes = mib * megabytes}});
   }
   auto room = room_of(held, rooms);
@@ -38,6 +42,31 @@ CAF_TEST(a minority of short disks takes nothing) {
   CAF_CHECK_EQUAL(pressed_by(2, {{"", 900}, {"a:", 900}}), "[a:]");
 }
 
+CAF_TEST(disks that are only tight take nothing) {
+  CAF_CHECK_EQUAL(pressed_by(3, {{"", 900}, {"a:", 900}}, giving_way, false), "");
+}
+
+CAF_TEST(a limit that an operator has set is a promise) {
+  const history_setting promised{.rules = {{"a:", 0, an_hour}, {"ever/", 0, 0}, {"week/", 0, 168 * an_hour, true, true}}};
+  CAF_CHECK_EQUAL(pressed_by(3, {{"a:", 900}, {"ever/", 900}}, promised), "");
+  CAF_CHECK_EQUAL(pressed_by(3, {{"a:", 900}, {"week/", 900}}, promised), "[week/]");
+  CAF_CHECK_EQUAL(pressed_by(3, {{"", 900}, {"ever/", 900}}, promised), "[]");
+  for (const history_setting& of_others :
+       {history_setting{.age_ms_max = an_hour}, {.revisions_max = 5}, {.age_ms_max = 0, .may_give_way = false}})
+    CAF_CHECK_EQUAL(pressed_by(3, {{"", 900}}, of_others), "");
+  for (const history_setting& of_others : {history_setting{.age_ms_max = 0}, {.age_ms_max = an_hour, .may_give_way = true}})
+    CAF_CHECK_EQUAL(pressed_by(3, {{"", 900}}, of_others), "[]");
+}
+
+CAF_TEST(full disks name the largest promise) {
+  const placement held{{node_id{1}}, {}};
+  auto room = room_of(held, {{node_id{1}, disk_room::full}});
+  const std::vector<history_usage> history{{.prefix = "a:", .disk_bytes = 200}, {.prefix = "ever/", .disk_bytes = 900}};
+  press_history(room, held, {{node_id{1}, {100, true, history}}}, {.rules = {{"a:", 0, an_hour}, {"ever/", 0, 0}}});
+  CAF_CHECK(room.pressed.empty());
+  CAF_CHECK_EQUAL(room.history_advice, "shorten the rule of history for ever/ (forever) with \"cluster set history\"");
+}
+
 CAF_TEST(history that cannot help stays) {
   CAF_CHECK_EQUAL(pressed_by(3, {{"", 50}, {"a:", 49}}), "");
   CAF_CHECK_EQUAL(pressed_by(3, {{"", 900}, {"a:", 1}}), "[]");
@@ -51,14 +80,13 @@ CAF_TEST(the shortest rules give way first and only as many as needed) {
 }
 
 CAF_TEST(the neediest disk does not decide alone) {
-  const history_setting setting{.rules = {{"a:", 0, an_hour}}};
+  const history_setting setting{.rules = {{"a:", 0, an_hour, true, true}}};
   const placement held{{node_id{1}, node_id{2}, node_id{3}}, {}};
   const auto pressed_for = [&](std::uint64_t first_bytes, std::uint64_t second_bytes) {
     const std::vector<history_usage> history{{.prefix = "", .disk_bytes = 900}, {.prefix = "a:", .disk_bytes = 100}};
     partition_room room{.majority = disk_room::tight};
-    press_history(room, held, {{node_id{1}, {first_bytes, true, history}}, {node_id{2}, {second_bytes, false, history}}},
+    press_history(room, held, {{node_id{1}, {first_bytes, true, history}}, {node_id{2}, {second_bytes, true, history}}},
                   setting);
-    CAF_CHECK(!room.is_urgent);
     std::vector<std::string> pressed;
     for (const auto& [prefix, kept_ms] : room.pressed) pressed.push_back(prefix);
     return pressed;
@@ -82,10 +110,10 @@ CAF_TEST(history gives way where a lost node makes a full disk refuse writes) {
   };
   const partition_room untouched;
   const partition_room refusing{.takes_data = false, .misses_nodes = true};
-  const partition_room giving_up{false, disk_room::full, {{"", 0}}, true, false, true};
+  const partition_room giving_up{false, disk_room::full, {{"", 0}}, false, true};
   CAF_CHECK(decide(3, disk_room::full, true, {node(3)}, true) == giving_up);
   CAF_CHECK(decide(5, disk_room::full, true, {node(4), node(5)}, true) == giving_up);
-  CAF_CHECK((decide(3, disk_room::tight, true, {node(3)}, true) == partition_room{true, disk_room::tight, {{"", 0}}, true}));
+  CAF_CHECK((decide(3, disk_room::tight, true, {node(3)}, true) == partition_room{true, disk_room::tight, {{"", 0}}}));
   // A restart costs no history, nor that of etcd's key space.
   CAF_CHECK(decide(3, disk_room::full, true, {node(3)}, false) == refusing);
   CAF_CHECK(decide(3, disk_room::tight, true, {node(3)}, false) == untouched);

@@ -29,13 +29,13 @@ std::string names_of(const std::string& text) {
 }  // namespace
 
 CAF_TEST(each name is found once with the flags of all its statements) {
-  CAF_CHECK_EQUAL(names_of("GET z IF false THEN SET @k 1 ELSE DEL `y` END EXTEND 'x' 1 EXISTS \"\\x61\""),
+  CAF_CHECK_EQUAL(names_of("GET z IF false THEN SET @k 1 ELSE DEL `y` END EXTEND 'x' 1ms EXISTS \"\\x61\""),
                   "z:rc a:rwc y:wc x:wc");
   CAF_CHECK_EQUAL(names_of("GET q EGET q GET BY BUCKET @b EGET BY BUCKET q GET @b GET BY BUCKET q"),
                   "q:rc q:rce q/:rc q/:rce q/:rc");
   CAF_CHECK_EQUAL(names_of("SET a 1 CMPREV 1 SET b NOT SET CMP 1 SET c 1"), "a:wc b:rwc c:wc");
   CAF_CHECK_EQUAL(names_of("GET a AT 1 EXISTS b AS OF 1 GET BY BUCKET q AS OF 1 GET c AT 1 GET c"), "a:r b:r q/:r c:rc");
-  CAF_CHECK_EQUAL(names_of("BEGIN (timeout=1, `snapshot`=@n) GET a GET BY BUCKET q END"), "a:r q/:r");
+  CAF_CHECK_EQUAL(names_of("BEGIN (timeout=1ms, `snapshot`=@n) GET a GET BY BUCKET q END"), "a:r q/:r");
   CAF_CHECK_EQUAL(names_of("BEGIN (locking=snapshot) LET snapshot = GET a END"), "a:rc");
 }
 

@@ -1,4 +1,4 @@
-// Exact numbers, and the forms for which a strict script is refused and any other gets a remark.
+// Exact numbers, and the misleading forms that only the original's protocol runs.
 #define CAF_SUITE script_strict
 #include "caf/test/unit_test.hpp"
 
@@ -11,19 +11,14 @@ namespace {
 
 const std::vector<kv::script_parameter> given{{"user", "ann"}, {"flag", "1"}};
 
-// The outcome, and then the place of each remark.
-std::string remarked(const std::string& text) {
-  auto words = outcome_of(text, given);
-  for (const auto& remark : drive(text, given).response.remarks)
-    words += " !" + std::to_string(remark.line) + ':' + std::to_string(remark.column);
-  return words;
-}
-
-void check_both(const std::string& text, const std::string& plain, const std::string& strict) {
-  const auto found = remarked("\n" + text);
-  CAF_CHECK_EQUAL(found, plain);
-  check_outcome("STRICT\n" + text, strict, given);
-  CAF_CHECK(drive("STRICT\n" + text, given).response.remarks.empty());
+void check_both(const std::string& text, const std::string& of_original, const std::string& strict) {
+  const auto by_original = [](const std::string& whole) {
+    auto store = example_keys();
+    return map_driver::run({whole, given, true}, store).response;
+  };
+  CAF_CHECK_EQUAL(summary_of(by_original(text)), of_original);
+  check_outcome("\n" + text, strict, given);
+  CAF_CHECK(by_original("STRICT\n" + text) == drive("\n" + text, given).response);
 }
 
 }  // namespace
@@ -53,20 +48,19 @@ CAF_TEST(whole numbers are computed exactly or not at all) {
 }
 
 CAF_TEST(floats that are written or asked for) {
-  check_both("RETURN min(pow(3, 40), 60)", "60 !2:12", "failed 2:12: the result of pow has more digits…");
-  check_both("RETURN to_int(9007199254740993.0)", "9007199254740992 !2:15", "invalid 2:15: the float is rounded…");
+  check_both("RETURN min(pow(3, 40), 60)", "60", "failed 2:12: the result of pow has more digits…");
+  check_both("RETURN to_int(9007199254740993.0)", "9007199254740992", "invalid 2:15: the float is rounded…");
 }
 
 CAF_TEST(a key that looks computed) {
-  check_both("LET key = concat('rate/', @user) SET key 1", "set null (key r0 written) !2:38",
+  check_both("LET key = concat('rate/', @user) SET key 1", "set null (key r0 written)",
              "invalid 2:38: this is the key 'key', not the value of the variable…");
-  check_both("FOR a IN ['x'] DO DELETE a END", "deleted null (a r0 written) !2:26", "invalid 2:26: this is the key 'a'…");
-  check_both("GET user", "not found null (user r-1) !2:5",
-             "invalid 2:5: this is the key 'user', not the value of the parameter…");
-  check_both("GET 'rate/@user'", "not found null (rate/@user r-1) !2:11",
+  check_both("FOR a IN ['x'] DO DELETE a END", "deleted null (a r0 written)", "invalid 2:26: this is the key 'a'…");
+  check_both("GET user", "not found null (user r-1)", "invalid 2:5: this is the key 'user', not the value of the parameter…");
+  check_both("GET 'rate/@user'", "not found null (rate/@user r-1)",
              "invalid 2:11: the parameter '@user' is not replaced within quotes…");
-  check_both("GET 'rate/{user}'", "not found null (rate/{user} r-1) !2:11", "invalid 2:11: the parameter '@user' is not…");
-  check_both("SET 'a'@user", "set null (a r1 written) !2:8", "invalid 2:8: the parameter is not joined to the key…");
+  check_both("GET 'rate/{user}'", "not found null (rate/{user} r-1)", "invalid 2:11: the parameter '@user' is not…");
+  check_both("SET 'a'@user", "set null (a r1 written)", "invalid 2:8: the parameter is not joined to the key…");
   for (const std::string text : {"LET a = GET a LET a = a + 1 SET a a", "LET a = 11 SET 'a' a"})
     check_both(text, "set null (a r1 written)", "set null (a r1 written)");
   check_both("GET 'x\\x40user@example'", "not found null (x@user@example r-1)", "not found null (x@user@example r-1)");
@@ -81,27 +75,31 @@ CAF_TEST(habits from other languages get a hint) {
 }
 
 CAF_TEST(absent values and flags) {
-  check_both("LET e = EXISTS z RETURN e == false", "false !2:27", "true");
-  check_both("LET e = EXISTS z RETURN e == null", "true", "failed 2:27: EXISTS gives true or false in a strict script…");
+  check_both("LET e = EXISTS z RETURN e == false", "false", "true");
+  check_both("LET e = EXISTS z RETURN e == null", "true", "failed 2:27: EXISTS gives true or false; compare it with false…");
   check_both("LET e = EXISTS a RETURN e == true", "true", "true");
-  check_both("RETURN to_bool(@flag)", "false !2:8", "true");
-  check_both("RETURN to_bool('yes')", "false !2:8", "failed 2:8: to_bool expects true, false, 1 or 0…");
-  check_both("LET v = GET z SET a v", "set null (a r1 written) !2:15",
+  check_both("RETURN to_bool(@flag)", "false", "true");
+  check_both("RETURN to_bool('yes')", "false", "failed 2:8: to_bool expects true, false, 1 or 0…");
+  check_both("LET v = GET z SET a v", "set null (a r1 written)",
              "failed 2:15: SET would take null for the empty text, since the key 'z' is absent…");
-  check_both("SET a 1 CMP null", "not set null (a r0) !2:9", "failed 2:9: CMP would take null…");
-  check_both("FOR i IN 1..99 DO LET s = to_str(null) END", "'' !2:27", "failed 2:27: to_str would take null…");
-  CAF_CHECK_EQUAL(drive(repeated("SET a null ", 20)).response.remarks.size(), kv::script_remarks_max);
+  check_both("SET a 1 CMP null", "not set null (a r0)", "failed 2:9: CMP would take null…");
+  check_both("FOR i IN 1..99 DO LET s = to_str(null) END", "''", "failed 2:27: to_str would take null…");
 }
 
 CAF_TEST(times) {
-  check_both("SET a 1 EX 3600", "set null (a r1 written) !2:12", "invalid 2:12: the expiry 3600 has no unit…");
-  check_both("SET a 1 EX 60", "set null (a r1 written)", "invalid 2:12: the expiry 60 has no unit; write 60s or 60ms");
-  check_both("EXTEND a current_time() + 60000", "extended null (a r0 written) !2:1",
-             "failed 2:1: EXTEND takes a time from now…");
+  check_both("SET a 1 EX 3600", "set null (a r1 written)", "invalid 2:12: the expiry 3600 has no unit…");
+  check_both("SET a 1 EX 60", "set null (a r1 written)",
+             "invalid 2:12: the expiry 60 has no unit, and may mean seconds or milliseconds; write 60s or 60ms");
+  check_both("EXTEND a 18000", "extended null (a r0 written)", "invalid 2:10: the expiry 18000 has no unit…");
+  check_both("SET a 1 EX 10000", "set null (a r1 written)", "set null (a r1 written)");
+  check_outcome("BEGIN (timeout=30) COMMIT END", "invalid 1:16: the timeout 30 has no unit…");
+  for (const auto* computed : {"60", "3600", "1800000000000"})
+    check_outcome("SET a 1 EX @time", "set null (a r1 written)", {{"time", computed}});
+  check_both("EXTEND a current_time() + 60000", "extended null (a r0 written)", "failed 2:1: EXTEND takes a time from now…");
   check_expressions({{"[60s, 1h30m, 1.5s, 2 * 1D, 3600ms]", "[60000, 5400000, 1500, 172800000, 3600]"},
                      {"1z", "invalid 2:2: a letter follows a number…"}});
   for (const std::string expiry : {"1m", "@time", "60000", "3600 + 56400"}) {
-    const auto ran = drive("STRICT SET a 1 EX " + expiry, {{"time", "1m"}});
+    const auto ran = drive("SET a 1 EX " + expiry, {{"time", "1m"}});
     CAF_REQUIRE(ran.response.is_done());
     CAF_CHECK_EQUAL(std::get<kv::set_request>(ran.requests.at(0)).lifetime_ms(), 60'000);
   }

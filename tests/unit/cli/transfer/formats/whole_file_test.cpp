@@ -272,19 +272,19 @@ CAF_TEST(advice leads to the right value) {
   CAF_CHECK(keys_in("a: 1").ends_with("kahuna-cli set KEY - < FILE"));
 }
 
-CAF_TEST(the end of json lines is remarked on) {
+CAF_TEST(the end of json lines shows whether they are complete) {
   const std::string settings = R"({"key":"abc","value":"42","db":{"port":1}})";
-  CAF_CHECK(remark_on_last_line(settings, true, {}).value_or("").ends_with("add: format json"));
+  CAF_CHECK(remark_on_only_line(settings, {}).value_or("").ends_with("add: format json"));
   CAF_CHECK_EQUAL(keys_in(settings, "format json"), "key=abc|value=42|db/port=1|");
-  CAF_CHECK(!remark_on_last_line(settings, false, {}));
+  CAF_CHECK(!is_unfinished_export(settings, {}));
   const kv::listed_key item{.key = "a", .value = "1", .revision = 0, .modified = timestamp{9}};
-  CAF_CHECK(remark_on_last_line(write_key_line(item), false, {}).value_or("").contains("closing mark"));
-  CAF_CHECK(!remark_on_last_line(write_key_line(item, export_mark{"", 1}), true, {}));
+  CAF_CHECK(is_unfinished_export(write_key_line(item), {}));
+  CAF_CHECK(!is_unfinished_export(write_key_line(item, export_mark{"", 1}), {}));
   const import_command order;
   const key_file file("/dev/null");
   key_line_reader lines(file, [] { return true; }, order);
   CAF_CHECK(!lines.next());
-  CAF_CHECK(lines.take_remarks() == std::vector<std::string>{"the input is empty"});
+  CAF_CHECK(lines.why_incomplete().value_or("").starts_with("the input is empty"));
 }
 
 CAF_TEST(options that contradict each other are refused) {

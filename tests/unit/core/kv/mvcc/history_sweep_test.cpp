@@ -67,6 +67,22 @@ struct fixture {
     apply(batch);
   }
 
+  void extend(const std::string& key, std::uint64_t at_ms, std::uint64_t expires_at_ms) {
+    auto extended = store->latest(key).value().value();
+    const former_expiry former{extended.modified, extended.expires_at_ms};
+    write_batch batch;
+    batch.stamp = extended.modified = timestamp_at(at_ms);
+    extended.expires_at_ms = expires_at_ms;
+    batch.mutations.push_back({key, extended, former});
+    apply(batch);
+  }
+
+  std::size_t extensions_of(const std::string& key) const {
+    std::size_t count = 0;
+    CAF_REQUIRE(!store->walk_extensions(key, {}, [&](timestamp) { return ++count != 0; }));
+    return count;
+  }
+
   void apply(const write_batch& batch) {
     store->apply({.index = store->applied_index() + 1,
                   .stamp = std::max(store->applied_stamp(), batch.stamp),
@@ -76,7 +92,7 @@ struct fixture {
                   .scopes = batch.scopes.empty() ? nullptr : &batch.scopes});
   }
 
-  void press(const std::string& prefix, bool is_urgent = false) { pressed[prefix] = {1 + others.size(), is_urgent}; }
+  void press(const std::string& prefix) { pressed[prefix] = 1 + others.size(); }
 
   // Does for the sweep what its node would do.
   void follow_horizons(history_sweep& sweep, std::uint64_t now_ms) {
@@ -84,10 +100,7 @@ struct fixture {
     for (const auto& other : others) reports.push_back(other(horizons.kept_ms("")));
     horizons.step(pressed, reports, instant(std::chrono::milliseconds(now_ms)));
     routing::partition_room room{true, routing::disk_room::tight};
-    for (const auto& [prefix, need] : pressed) {
-      room.pressed[prefix] = horizons.kept_ms(prefix);
-      room.is_urgent = need.is_urgent;
-    }
+    for (const auto& [prefix, partitions] : pressed) room.pressed[prefix] = horizons.kept_ms(prefix);
     sweep.press(room);
   }
 
@@ -155,7 +168,7 @@ struct fixture {
   replicated_transactions transactions;
   std::set<std::string> in_use;
   std::vector<routing::history_usage> usage;
-  std::map<std::string, routing::history_horizons::pressure> pressed;
+  std::map<std::string, std::size_t> pressed;
   routing::history_horizons horizons;
   std::vector<std::function<routing::horizon_report(std::uint64_t kept_ms)>> others;  // the reports of other partitions
 };
@@ -233,6 +246,29 @@ CAF_TEST(a key that was absent for long is forgotten whole and a live one never)
   CAF_CHECK_EQUAL(left(), "deleted0x deleted0 expired1 late0 live0 tolive0 ");  // expired0 was superseded at 1500
   CAF_CHECK_EQUAL(settle(limits, 24'000), 2001u);
   CAF_CHECK_EQUAL(left(), "live0 tolive0 ");
+}
+
+CAF_TEST(former expiries go by the age of their rule) {
+  for (const auto* key : {"ever/a", "s/a"}) write(key, 0, 1000);
+  for (std::uint64_t i = 1; i <= 5; ++i) {
+    extend("ever/a", i * 100'000, hour + i);
+    extend("s/a", i * 100'000 + 1, hour + i);
+  }
+  settle({}, 550'000, {{"s/", 0, 200'000}});
+  CAF_CHECK_EQUAL(extensions_of("ever/a"), 5u);
+  CAF_CHECK_EQUAL(extensions_of("s/a"), 2u);
+  CAF_CHECK_EQUAL(complete_from(range_of_key("ever/a")), 0u);
+  CAF_CHECK_EQUAL(complete_from(range_of_key("s/a")), 300'002u);
+  CAF_CHECK_EQUAL(left(), "ever/a0 s/a0 ");
+}
+
+CAF_TEST(a key keeps as many former expiries as revisions) {
+  write("a", 0, 1000);
+  for (std::uint64_t i = 1; i <= 5'000; ++i) extend("a", 1000 + i, hour + i);
+  history_sweep sweep(*store, {3, 0});
+  for (int steps = 0; steps < 5; ++steps) settle(sweep, 100'000);
+  CAF_CHECK_EQUAL(extensions_of("a"), 3u);
+  CAF_CHECK_EQUAL(complete_from({}), 5'998u);
 }
 
 CAF_TEST(what readers need stays as long as they do) {
@@ -680,9 +716,9 @@ CAF_TEST(each halving waits for its compaction even if the census is old) {
   auto now_ms = 65 * hour + 60'000;
   for (const unsigned kept : {33u, 17u, 9u, 5u, 3u}) {
     settle(sweep, now_ms);
-    settle(sweep, now_ms + 29'000);
+    settle(sweep, now_ms + 4'000);
     CAF_CHECK_EQUAL(histories().at("a").size(), kept);
-    now_ms += 31'000;
+    now_ms += 6'000;
   }
 }
 
@@ -696,12 +732,12 @@ CAF_TEST(a quiet partition keeps its recent history while another gives up its o
   history_sweep sweep(*store, {});
   press("");
   settle(sweep, 30 * day);
-  settle(sweep, 30 * day + 29'000);
+  settle(sweep, 30 * day + 4'000);
   CAF_CHECK_EQUAL(horizons.kept_ms(""), 10 * day);
   CAF_CHECK_EQUAL(left(), "limit1 limit0 ");
 }
 
-CAF_TEST(a new leader and a held scope do not report that little was lost) {
+CAF_TEST(a new leader does not report that little was lost) {
   for (int r = 0; r < 3; ++r) write("a", r, (r + 1) * hour);
   const auto report_of = [&](history_sweep& sweep) {
     sweep.press({true, routing::disk_room::tight, {{"", grace}}});
@@ -710,9 +746,6 @@ CAF_TEST(a new leader and a held scope do not report that little was lost) {
   };
   history_sweep first(*store, {}), second(*store, {});
   settle(first, 3 * hour);
-  held_from_ms = 3 * hour;
-  CAF_CHECK((report_of(first) == routing::horizon_report{"", grace}));
-  held_from_ms = history_hold::nothing;
   CAF_CHECK((report_of(first) == routing::horizon_report{"", grace, 0, 0, 1, 1, 4}));
   CAF_CHECK(first.take_news());
   first.reset();
@@ -734,10 +767,9 @@ CAF_TEST(only a nearly full disk asks no reader) {
   for (int r = 0; r < 4; ++r) write("a", r, 1000 * (r + 1));
   history_sweep sweep(*store, {1, 0});
   held_from_ms = 0;
-  press("");
   settle(sweep, 1'000'000);
   CAF_CHECK_EQUAL(left(), "a3 a2 a1 a0 ");
-  press("", true);
+  press("");
   settle(sweep, 1'000'000);
   CAF_CHECK_EQUAL(left(), "a3 ");
 }

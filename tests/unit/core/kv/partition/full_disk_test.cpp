@@ -62,8 +62,7 @@ struct fixture : partition_fixture {
       step(sweep{timestamp_at(wall)});
       commit();
       if (pressing.pressed.empty()) continue;
-      horizons.step({{"", {1, pressing.is_urgent}}}, core->background().sweep_progress(),
-                    instant(std::chrono::milliseconds(wall)));
+      horizons.step({{"", 1}}, core->background().sweep_progress(), instant(std::chrono::milliseconds(wall)));
       pressing.pressed[""] = horizons.kept_ms("");
       step(pressing);
     }
@@ -170,7 +169,7 @@ CAF_TEST(on a nearly full disk the oldest history is deleted first) {
   // Half by age; the rest waits to see whether that suffices.
   const auto after_first = left();
   CAF_CHECK(after_first.size() < 36 && after_first.starts_with("a11 a10 a9 a8 a7 "));
-  pass(20'000);
+  pass(1'000);
   CAF_CHECK_EQUAL(left(), after_first);
   pass(300'000);
   CAF_CHECK_EQUAL(left(), "a11 ");
@@ -192,7 +191,7 @@ CAF_TEST(on a nearly full disk a deleted key keeps its revision for an hour) {
 CAF_TEST(on a full disk the values of deleted and expired keys are removed at once and revisions continue) {
   done(expiring("a", "1", 100));
   for (int i = 0; i < 3; ++i) done(set("b", "1"));
-  press({false, disk_room::full, {}, true});
+  press({false, disk_room::full});
   done(removing("b"));
   pass(10'000);
   CAF_CHECK_EQUAL(left(), "a0 b2x b2 b1 b0 ");
