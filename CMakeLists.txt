@@ -97,7 +97,7 @@ kahuna_library(ports_redis DIRECTORY ports/redis DEPENDS ports_common core_redis
 
 kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery setup startup DEPENDS actors backup config json ports ports_api ports_etcd ports_original ports_redis
   LINK CAF::io nlohmann_json prometheus spdlog stdc++exp PRECOMPILE client)
-kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats transfer/redis transfer/remote DEPENDS core_etcd shell ports ports_api
+kahuna_executable(cli DIRECTORY cli SUBFOLDERS run setup transfer transfer/etcd transfer/formats transfer/redis transfer/remote DEPENDS core_etcd shell ports ports_api
   LINK absl::strings Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline PRECOMPILE client)
 kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_options nlohmann_json PRECOMPILE client)
 

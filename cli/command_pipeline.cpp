@@ -1,6 +1,7 @@
 #include "cli/command_pipeline.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <unordered_set>
 #include <utility>
@@ -42,6 +43,13 @@ std::size_t bytes_of(const kv::step_operation& operation) {
         return bytes;
       },
       operation);
+}
+
+// A get travels only with other gets of its key space. In a transaction it would wait for locks, and the retry of a write could
+// omit its value.
+std::optional<kv::durability> space_of_get(const kv::step_operation& operation) {
+  const auto* get = std::get_if<kv::get_request>(&operation);
+  return get != nullptr ? std::optional(get->space) : std::nullopt;
 }
 
 // Whether the error may concern only some of the commands, or their number. Nothing was applied then.
@@ -133,9 +141,21 @@ std::vector<command_pipeline::slot*> command_pipeline::next_batch() {
     bytes += next.bytes;
     const auto key = std::visit([](const auto& one) { return std::string_view(one.key); }, next.operation);
     if (!keys.insert(key).second || batch.size() == batch_max_ || (!batch.empty() && bytes > limits_.bytes_max)) break;
+    if (!batch.empty() && space_of_get(next.operation) != space_of_get(batch.front()->operation)) break;
     batch.push_back(&next);
   }
   return batch;
+}
+
+kv::statement command_pipeline::statement_of(const std::vector<slot*>& batch) {
+  if (space_of_get(batch.front()->operation) == kv::durability::persistent) {
+    kv::several_keys_command reads;
+    for (const auto* one : batch) reads.keys.push_back(std::get<kv::get_request>(one->operation).key);
+    return {"get", std::nullopt, std::move(reads)};
+  }
+  kv::atomic_command together;
+  for (const auto* one : batch) together.operations.push_back(one->operation);
+  return {"atomic", std::nullopt, std::move(together)};
 }
 
 std::vector<outcome> command_pipeline::run_batch(const std::vector<slot*>& batch) {
@@ -145,14 +165,14 @@ std::vector<outcome> command_pipeline::run_batch(const std::vector<slot*>& batch
     return outcomes;
   };
   if (batch.size() == 1) return finished({await(batch.front()->content.asked)});
-  kv::atomic_command together;
-  for (const auto* one : batch) together.operations.push_back(one->operation);
-  auto ran = await(kv::statement{"atomic", std::nullopt, std::move(together)});
+  auto ran = await(statement_of(batch));
   if (const auto* failure = std::get_if<error>(&ran)) {
     if (!may_spare_some(failure->code)) return std::vector<outcome>(batch.size(), *failure);
     batch_max_ = batch.size() / 2;
     return {};
   }
+  if (auto* read = std::get_if<shell::several_answer>(&ran))
+    return finished(read->keys | std::views::values | std::views::as_rvalue | std::ranges::to<std::vector<outcome>>());
   auto& response = std::get<shell::atomic_answer>(ran).response;
   const bool has_written =
       !response.refused && std::ranges::any_of(batch, [](const slot* one) { return is_write(one->content.asked); });

@@ -1,8 +1,8 @@
 // Runs many commands at a time, and keeps their order: they take effect in it, and their answers are given out in it.
 //
 // Takes only single operations on the present state of keys, outside of transactions. The commands that have gathered travel
-// together as one transaction, and only one such batch is under way. Each command still gets the answer that it would get
-// alone. A batch therefore has each key once, and one that is not committed is repeated in parts.
+// together as one transaction or read, and only one such batch is under way. Each command still gets the answer that it would
+// get alone. A batch therefore has each key once, and one that is not committed is repeated in parts.
 //
 // One thread adds commands, one sends them, and one gives out each answer as soon as possible, even without further input.
 #pragma once
@@ -62,6 +62,7 @@ class command_pipeline {
 
   void send();
   std::vector<slot*> next_batch();
+  static kv::statement statement_of(const std::vector<slot*>& batch);
   // Returns the outcomes of the first commands. The others have had no effect, and are sent again.
   std::vector<outcome> run_batch(const std::vector<slot*>& batch);
   outcome await(const request& asked) const;

@@ -28,7 +28,7 @@
 #include "client/shell/output/script_report.hpp"
 #include "cli/signals.hpp"
 #include "cli/interactive_shell.hpp"
-#include "cli/invitations.hpp"
+#include "cli/setup/invitations.hpp"
 #include "cli/options.hpp"
 #include "cli/pager.hpp"
 #include "cli/password_prompt.hpp"
@@ -199,6 +199,8 @@ std::string self_of(const cli::options& chosen) {
   return files && (*files)->self() != nullptr ? (*files)->self()->name : std::string();
 }
 
+bool is_profile_named() { return std::getenv("KAHUNA_PROFILE") != nullptr; }
+
 // The profile follows the members, so that it outlasts all founders.
 void save_members(const client::cluster_overview& overview) {
   const auto path = cli::profile_path(std::getenv);
@@ -312,7 +314,7 @@ int main(int argc, char** argv) {
   }
   const auto parsed = cli::parse_options(std::vector<std::string>(argv + 1, argv + argc),
                                          {std::getenv("KAHUNA_CONNECT"), std::getenv("KAHUNA_CERTS"), std::getenv("KAHUNA_USER"), std::getenv("KAHUNA_CHECK"), environ,
-                                          [] { return cli::read_profile(cli::profile_path(std::getenv)); }});
+                                          [] { return cli::read_profile(cli::profile_path(std::getenv), is_profile_named()); }});
   if (const auto* e = std::get_if<cli::usage_error>(&parsed)) return complain(e->message + " (--help tells more)", bad_usage);
   if (const auto* help = std::get_if<cli::help_request>(&parsed)) {
     std::cout << (help->topic.empty() ? cli::help_text() : shell::help_on(help->topic)) << std::flush;
@@ -325,7 +327,7 @@ int main(int argc, char** argv) {
   const auto& chosen = std::get<cli::options>(parsed);
 
   if (chosen.creation) {
-    const auto made = cli::create_cluster(*chosen.creation, cli::profile_path(std::getenv));
+    const auto made = cli::create_cluster(*chosen.creation, cli::profile_path(std::getenv), is_profile_named());
     if (!made) return complain(made.error().message, bad_usage);
     std::cout << *made << std::flush;
     return answered;

@@ -296,10 +296,14 @@ class reader {
     return ms ? *ms : number(name);
   }
 
+  bool is_creation() const {
+    return has(words_name) && std::ranges::starts_with(given_[words_name].as<std::vector<std::string>>(), std::array<std::string_view, 2>{"cluster", "create"});
+  }
+
   // The profile's login is used only for the profile's nodes.
   void take_profile(options& chosen) const {
     const bool is_told = has("connect") || (variables_.connect != nullptr && *variables_.connect != '\0');
-    if (!variables_.saved || (is_told && !chosen.certs.empty())) return;
+    if (!variables_.saved || (is_told && !chosen.certs.empty()) || is_creation()) return;
     const auto saved = variables_.saved();
     if (!saved) throw usage_failure(saved.error().message);
     if (!*saved) return;
@@ -386,7 +390,7 @@ class reader {
       if (auto* restored = std::get_if<restore_command>(&order)) chosen.transfer = std::move(*restored);
       return;
     }
-    if (words.size() > 1 && words[0] == "cluster" && words[1] == "create") {
+    if (is_creation()) {
       if (!chosen.commands.empty()) throw usage_failure("cluster create and -e exclude each other; give one of them");
       chosen.creation.emplace(words.begin() + 2, words.end());
       return;

@@ -17,7 +17,7 @@
 #include "cli/transfer/etcd/etcd_import.hpp"
 #include "cli/transfer/redis/redis_import.hpp"
 #include "cli/transfer/transfer_keys.hpp"
-#include "cli/profile.hpp"
+#include "cli/setup/profile.hpp"
 #include "cli/web_console.hpp"
 
 namespace kahuna::cli {

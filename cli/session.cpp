@@ -11,6 +11,7 @@
 #include "cli/script_file.hpp"
 #include "cli/script_lines.hpp"
 #include "client/shell/language/command_help.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_arguments.hpp"
 #include "client/shell/output/conditions.hpp"
 #include "client/shell/output/script_report.hpp"
@@ -89,7 +90,7 @@ session::input_line session::read(std::string_view line) const {
   auto request = read_json_request(line);
   if (!request) return {kv::syntax_error{1, std::move(request.error().message)}, std::move(request.error().id), true};
   auto& asked = *request;
-  return {parse_request(asked), std::move(asked.id), true, std::move(asked.password)};
+  return {parse_request(asked), std::move(asked.id), true, std::move(asked.password), asked.words.empty() ? "" : asked.words.front()};
 }
 
 void session::run_line(std::string_view line, std::size_t number) { run_parsed(read(line), line, number); }
@@ -102,7 +103,8 @@ void session::run_parsed(const input_line& what, std::string_view line, std::siz
     if (line.ends_with('\r')) line.remove_suffix(1);
     print(what.is_request ? request_mistake(*e, number) : mistake(*e, number));
     if (asides_ != nullptr && !line.empty() && !may_tell_password(line)) *asides_ << format_caret(line, e->column) << std::flush;
-    take_error(transaction_.take_mistake(number));
+    const auto first_word = shell::lexer(what.is_request ? what.name : line).next().text;
+    take_error(transaction_.take_mistake(number, policy_ != error_policy::go_on ? first_word : ""));
   } else if (const auto* asked = std::get_if<request>(&what.parsed)) {
     run_request(*asked, number);
   } else if (const auto* command = std::get_if<shell_command>(&what.parsed)) {

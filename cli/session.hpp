@@ -104,6 +104,7 @@ class session {
     json::value id = nullptr;
     bool is_request = false;
     std::optional<std::string> password{};  // of a request that has one
+    std::string name{};                     // the first word of a request
   };
 
   input_line read(std::string_view line) const;

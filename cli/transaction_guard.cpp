@@ -4,6 +4,8 @@
 #include <variant>
 
 #include "client/shell/output/conditions.hpp"
+#include "core/base/text/ascii.hpp"
+#include "core/base/text/nearest_word.hpp"
 
 namespace kahuna::cli {
 
@@ -36,12 +38,19 @@ bool transaction_guard::take(const request& asked, const outcome& what, std::siz
   }
   if (!std::holds_alternative<kv::statement>(asked)) return false;
   const bool is_no = is_refused_write(asked, what);
-  if ((!is_no && !std::holds_alternative<error>(what)) || !take_mistake(line)) return false;
+  if (!is_no && !std::holds_alternative<error>(what)) return false;
+  if (!take_mistake(line, std::get<kv::statement>(asked).op_name)) return false;
   is_no_ = is_no;
   return true;
 }
 
-bool transaction_guard::take_mistake(std::size_t line) {
+bool transaction_guard::take_mistake(std::size_t line, std::string_view first_word) {
+  const auto word = to_lower(first_word.substr(0, 16));
+  const bool may_mean_begin = word == "begin" || !nearest_word(word, {"begin"}).empty() || word == "start" || word == "multi";
+  if (begun_in_ == 0 && may_mean_begin) {
+    begun_in_ = failed_in_ = line;
+    is_no_ = false;
+  }
   if (begun_in_ == 0 || failed_in_ != 0) return false;
   failed_in_ = line;
   is_no_ = false;

@@ -1,12 +1,13 @@
 // After an error in a script's transaction, or a write whose condition does not hold, rolls the transaction back, and answers
 // `aborted` to further commands until `rollback` or `begin`. So no part of it is committed, and later commands do not run as
-// single operations.
+// single operations. The same holds after a `begin` that has failed, or was mistyped.
 //
 // Pure: gets each command with its answer, and returns what to do.
 #pragma once
 
 #include <cstddef>
 #include <optional>
+#include <string_view>
 
 #include "cli/shell_names.hpp"
 #include "client/shell/language/shell_language.hpp"
@@ -23,7 +24,7 @@ class transaction_guard {
   bool take(const request& asked, const outcome& what, std::size_t line);
 
   // Takes a line that is not a command. True: roll back now.
-  bool take_mistake(std::size_t line);
+  bool take_mistake(std::size_t line, std::string_view first_word = {});
 
   bool is_none() const { return begun_in_ == 0; }
 

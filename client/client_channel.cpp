@@ -59,11 +59,26 @@ void read_clocks(const client_channel& channel, std::function<void(result<timest
 
 void read_clocks_of(const client_channel& channel, std::span<const std::string> keys, kv::durability space,
                     std::function<void(result<timestamp>)> done) {
+  if (space == kv::durability::etcd)
+    return ask_clocks(channel, {routing::partition_of_bucket(channel.slices, routing::etcd_prefix)}, std::move(done),
+                      std::nullopt);
+  if (keys.empty() || keys.size() >= channel.slices.partitions) return read_clocks(channel, std::move(done), std::nullopt);
+  // A transaction is acknowledged before all its partitions know its timestamp. A read of each key waits until they do.
   std::set<partition_id> partitions;
+  for (const auto& key : keys) partitions.insert(channel.partition_of(key));
+  const auto round = std::make_shared<clock_round>();
+  round->missing = keys.size();
+  round->done = [channel, partitions, done = std::move(done)](const result<timestamp>& waited) mutable {
+    waited ? ask_clocks(channel, partitions, std::move(done), std::nullopt) : done(waited);
+  };
   for (const auto& key : keys)
-    partitions.insert(space == kv::durability::etcd ? routing::partition_of_bucket(channel.slices, routing::etcd_prefix)
-                                                    : channel.partition_of(key));
-  ask_clocks(channel, partitions, std::move(done), std::nullopt);
+    channel.ask(kv::exists_request{.key = key}, [round](kv::operation_response response) {
+      const auto* failure = std::get_if<error>(&response);
+      // The read of that key will fail in the same way.
+      const bool is_of_key =
+          failure == nullptr || failure->code == errc::permission_denied || failure->code == errc::invalid_argument;
+      round->take(is_of_key ? kv::clock_response{} : std::move(response));
+    });
 }
 
 namespace {

@@ -42,7 +42,7 @@ client_channel counting_pages(client_channel channel, std::shared_ptr<memory_bud
 // ask_within. Reports the first error. `held`: as in kv::read_clock_request.
 void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done,
                  const std::optional<key_range>& held = key_range{});
-// The same for the partitions of these keys alone, so the other partitions need not be available.
+// Returns a moment at which these keys have all acknowledged writes. A few keys need only their own partitions.
 void read_clocks_of(const client_channel& channel, std::span<const std::string> keys, kv::durability space,
                     std::function<void(result<timestamp>)> done);
 

@@ -158,7 +158,11 @@ std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
 // The rows of the extensions are in the order of time, so they cannot be measured. Each takes about twice as much as its former
 // expiry, which shares its key with its neighbours.
 std::uint64_t data_store::file_bytes_of_extensions(const key_range& keys) const {
-  return 3 * store_->file_bytes_of({changes_.former_expiries_of(keys)}, family::change);
+  // The estimate for a range without rows is not 0.
+  const auto range = changes_.former_expiries_of(keys);
+  const auto cursor = store_->cursor(family::change, range);
+  cursor->seek(range.from);
+  return cursor->is_valid() ? 3 * store_->file_bytes_of({range}, family::change) : 0;
 }
 
 void data_store::store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@ struct call_record {
   bool is_lasting = false;
   // Doors that serve no data leave it out, and their answers are not counted as errors.
   std::optional<served_route> route{};
+  std::shared_ptr<void> guarded{};  // a ticket of the login_guard, if a logout is to end the call
 };
 
 // A request, or further bytes of one. The views are valid during the report.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -147,9 +148,10 @@ transfer_report export_keys(client::client& connection, const export_command& or
   shown.clear();
   auto summary = number_of(count, "key") + " exported, as of " + std::to_string(reading->moment().value);
   // Perhaps the name of a file.
-  if (count == 0 && !what.prefix_or_bucket.empty() && what.after.empty())
-    summary += "; " + escape_text(what.prefix_or_bucket) + " is a prefix of keys; to write a file: " + order.program +
-               " export > FILE";
+  if (const auto& prefix = what.prefix_or_bucket;
+      count == 0 && what.after.empty() && std::filesystem::path(prefix).has_extension())
+    return {"no key starts with " + escape_text(prefix) + "; to write a file of that name: " + order.program + " export > FILE",
+            false};
   return {std::move(summary), true};
 }
 

@@ -76,6 +76,7 @@ std::optional<std::expected<key_line, line_mistake>> key_line_reader::next() {
     auto parsed = read_key_line(line_, order_.reading.left_out);
     if (!parsed) return std::unexpected(std::move(parsed.error()));
     if (*parsed) {
+      if (const auto& mark = (*parsed)->mark) judge_mark(*mark);
       last_key_line_.swap(line_);
       return std::move(**parsed);
     }
@@ -87,15 +88,25 @@ std::optional<std::string> key_line_reader::why_cut_off() const {
   return text_.is_broken() ? std::optional(std::string("the file") + broken_utf16) : std::nullopt;
 }
 
+// Lines before `from_line` are not parsed, and may belong to another export.
+void key_line_reader::judge_mark(const export_mark& mark) {
+  const auto lines = filled_lines_ - std::exchange(marked_lines_, filled_lines_);
+  if (order_.is_anyway || lines == mark.keys || (lines > mark.keys && order_.from_line != 1)) return;
+  why_incomplete_ = "the export had " + std::to_string(mark.keys) + " keys, and the input has " + std::to_string(lines) +
+                    " lines for them; if that is meant, add: anyway";
+}
+
 void key_line_reader::judge_end() {
   if (filled_lines_ == 1 && !order_.reading.format)
     if (auto remark = formats::remark_on_only_line(last_key_line_, order_.reading)) remarks_.push_back(std::move(*remark));
   if (order_.is_anyway) return;
   if (filled_lines_ == 0)
     why_incomplete_ = "the input is empty; if it is meant to be, add: anyway";
+  else if (order_.from_line > number_)
+    why_incomplete_ = "the input ends before line " + std::to_string(order_.from_line) + "; give a lower number after from";
   else if (formats::is_unfinished_export(last_key_line_, order_.reading))
     why_incomplete_ =
-        "the lines are those of an export, but lack its closing mark, so the input may be cut off; if it is meant to have only "
+        "the closing mark of the export is missing, so the input may be cut off; if it is meant to have only "
         "some keys, add: anyway";
 }
 

@@ -74,6 +74,7 @@ class key_line_reader {
 
  private:
   std::optional<std::string> why_cut_off() const;
+  void judge_mark(const export_mark& mark);
   void judge_end();
   std::optional<std::expected<key_line, line_mistake>> begin_whole_file(line_state state);
   std::optional<formats::file_mistake> read_rest(std::string& text);
@@ -88,6 +89,7 @@ class key_line_reader {
   std::string line_;
   std::string last_key_line_;
   std::uint64_t filled_lines_ = 0;
+  std::uint64_t marked_lines_ = 0;  // those up to the last closing mark
   std::vector<std::string> remarks_;
   std::optional<std::string> why_incomplete_;
   std::uint64_t number_ = 0;

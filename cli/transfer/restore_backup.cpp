@@ -100,7 +100,7 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     if (shown->left_out != 0)
       say(number_of(shown->left_out, "key") + " left out, because no file has " +
           (from.is_rescue() ? "their partitions" : "them"));
-    if (shown->compared == 0) return after_writes({"neither the backup nor the cluster has such a key", true});
+    if (shown->compared == 0) return after_writes({"neither the backup nor the cluster has such a key; check its name", false});
     if (shown->differences.empty())
       return after_writes(
           {shown->left_out == 0 ? "all keys are as in the backup" : "all other keys are as in the backup", true});

@@ -84,6 +84,7 @@ class saver {
     // The archive lacks these files, so changes are saved from before the gap on, or everything if they are no longer kept.
     for (const auto& why : looked->unreadable) warn(why);
     const auto& found = looked->archive;
+    has_earlier_backups_ = !found.files().empty();
     for (const auto& gap : found.gaps()) warn(gap);
     const auto now = connection_.read_clock_for(range_of_prefix(order_.prefix));
     if (!now) return ended_by(now.error());
@@ -205,22 +206,18 @@ class saver {
       (*keys)->change_limit(leave_time_to_others(pace, (*keys)->reading_ahead()));
     }
     const auto count = lines.lines();
-    const bool is_prefix_unused = count == 0 && !head.prefix.empty();
-    if (auto why = is_prefix_unused ? why_no_empty_backup(head.prefix, place) : std::nullopt) return {std::move(*why), false};
-    if (is_prefix_unused && head.omitted.empty())
-      say("no key starts with " + escape_text(head.prefix) + ", so the backup is empty; check the prefix");
+    const bool is_prefix_unused = count == 0 && !head.prefix.empty() && head.omitted.empty() && !has_earlier_backups_;
+    if (is_prefix_unused) return {why_no_empty_backup(head.prefix), false};
     return finish(lines, **file, head, number_of(count, "key"), head.users_version != 0);
   }
 
   // A prefix that no key has is probably misspelt, or is a time without its option.
-  static std::optional<std::string> why_no_empty_backup(const std::string& prefix, const std::string& place) {
+  static std::string why_no_empty_backup(const std::string& prefix) {
     const auto shown = escape_text(prefix);
     if (is_time_with_unit(prefix))
       return shown + " is taken for a prefix, but no key starts with it, so no backup was written; to keep the backups in a " +
              "folder for that time, write: keep " + shown;
-    if (!is_file(place)) return std::nullopt;
-    return "no key starts with " + shown + ", so " + escape_text(place) +
-           " stays as it was; correct the prefix, or name a new file";
+    return "no key starts with " + shown + ", so no backup was written; correct the prefix, or the words before it";
   }
 
   static bool is_file(const std::string& place) {
@@ -388,6 +385,7 @@ class saver {
 
   client::client& connection_;
   const backup_command& order_;
+  bool has_earlier_backups_ = false;  // in the folder, so the prefix was in use
   access::access_record users_;
   std::optional<error> why_undeleted_;  // outdated files remain
   std::string path_;                    // of the file that is being written

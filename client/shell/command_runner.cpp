@@ -20,6 +20,7 @@
 #include "client/shell/output/history_report.hpp"
 #include "client/shell/key_history.hpp"
 #include "client/shell/many_keys.hpp"
+#include "core/access/rights.hpp"
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/cluster_verification.hpp"
 #include "client/shell/standby.hpp"
@@ -294,13 +295,12 @@ void command_runner::start_access(const access_order& order, done_function done)
   // On an open cluster nobody is anybody.
   if (order.view == access_view::self && context_.self.empty()) return done(access_answer{order});
   const auto ask = [&connection = connection_, order, self = context_.self, done](access::access_command what, bool was_there,
-                                                                                 const std::string& secret = {}, bool had_one_secret = false) {
-    connection.submit_access(std::move(what), [order, self, was_there, secret, had_one_secret, done](result<client::access_report> report) {
+                                                                                 const std::string& secret = {}) {
+    connection.submit_access(std::move(what), [order, self, was_there, secret, done](result<client::access_report> report) {
       if (!report) return done(report.error());
       auto answer = answer_to(order, std::move(report->record), std::move(report->not_reached), self);
       if (answer) answer->was_there = was_there;
       if (answer) answer->secret = secret;
-      if (answer) answer->had_one_secret = had_one_secret;
       if (answer) answer->uses = std::move(report->uses);
       done(answer ? outcome(std::move(*answer)) : outcome(answer.error()));
     });
@@ -313,11 +313,13 @@ void command_runner::start_access(const access_order& order, done_function done)
       auto login = security::verifier_of_second_secret(secret.view(), access::find_user(shown->record, name));
       ask(access::add_secret{name, std::move(login)}, false, std::string(secret.view()));
     });
-  // The cluster accepts a revocation that finds only one secret, because a request may be repeated.
-  if (std::holds_alternative<access::revoke_secret>(order.what))
-    return connection_.submit_access(access::show_access{}, [ask, what = order.what, name = order.name](const result<client::access_report>& shown) {
-      const auto* user = shown ? access::find_user(shown->record, name) : nullptr;
-      ask(what, false, {}, user != nullptr && !user->old_secret);
+  const auto is_any_of = [&]<class... Commands>(const Commands&...) { return (std::holds_alternative<Commands>(order.what) || ...); };
+  if (is_any_of(access::take_rights{}, access::take_role{}, access::revoke_secret{}, access::remove_user{}, access::remove_role{}))
+    return connection_.submit_access(access::show_access{}, [ask, order, done, self = context_.self](const result<client::access_report>& shown) {
+      // Others see only themselves, and learn from the cluster that they lack the right.
+      const bool sees_it = shown && (self.empty() || self == order.name || access::rights::of(shown->record, self).may({access::right::admin}));
+      if (auto why = sees_it ? why_nothing_revoked(order, shown->record) : std::nullopt) return done(std::move(*why));
+      ask(order.what, false);
     });
   // The answer to an addition is the same for one that was there.
   const bool is_user = std::holds_alternative<access::add_user>(order.what);

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/shell/lock_command.hpp"
-#include "client/shell/newcomer.hpp"
+#include "client/shell/output/newcomer.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "client/shell/watch_command.hpp"

@@ -334,7 +334,7 @@ std::uint32_t compiler::resolve(kv::script_name_kind kind, token word, token nam
       fail_at(name, "a key can't be computed; compute it in the caller, and pass it as a parameter such as @key");
   }
   if (name.kind == token_kind::name) bare_keys_.push_back(name);
-  if (name.kind == token_kind::string) check_quoted_key(name);
+  if (name.kind == token_kind::string || lexer_.spelling_of(name).starts_with('`')) check_quoted_key(name);
   return last_name_ = static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
 }
 

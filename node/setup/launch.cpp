@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -58,6 +59,11 @@ std::string last_line_of(std::string text) {
 }
 
 }  // namespace
+
+bool is_running(const std::string& data_dir) {
+  const owned_descriptor lock(::open((data_dir + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC));
+  return lock >= 0 && ::flock(lock, LOCK_SH | LOCK_NB) != 0;
+}
 
 bool has_service() {
   return ::access("/run/systemd/system", F_OK) == 0 && run_systemctl({"list-unit-files", "kahuna-node.service"}) == 0;

@@ -16,6 +16,9 @@ struct account {
   gid_t group = 0;
 };
 
+// Whether a node holds the lock of this directory.
+bool is_running(const std::string& data_dir);
+
 // Whether systemd runs this machine, and knows the service.
 bool has_service();
 result<std::string> start_service();

@@ -146,6 +146,7 @@ result<std::string> set_up(std::span<const char* const> arguments, std::istream&
   if (!is_repeated)
     if (auto failure = install(*invited, *wanted, file, owner)) return std::move(*failure);
   const auto said = wanted->options.node_id + (is_repeated ? " was set up before in " : " is set up in ") + file + ".\n";
+  if (is_running(wanted->options.data_dir)) return said + "It runs already.\n";
   if (!order.starts) return said + "Start it with this command:\nkahuna-node --config " + shell::shell_quoted(file) + '\n';
   const auto log = order.is_for_system ? "/var/log/kahuna-node.log" : order.folder / "kahuna-node.log";
   const auto started = order.is_for_system && has_service() ? start_service() : start_in_background(file, log, owner);

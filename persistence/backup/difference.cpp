@@ -39,7 +39,9 @@ std::optional<difference> difference_reader::compare(const kv::listed_key* wante
   }
   if (wanted != nullptr && is_absent(*wanted)) {
     ++expired_;
-    if (rules_.skips_expired) return std::nullopt;
+    // A key whose life was only prolonged since then is in use.
+    const bool is_renewed = present != nullptr && present->revision == wanted->revision && present->value == wanted->value;
+    if (rules_.skips_expired || is_renewed) return std::nullopt;
     wanted = nullptr;
   }
   if (present != nullptr && is_absent(*present)) present = nullptr;

@@ -6,6 +6,7 @@
 #include "core/api/validation.hpp"
 #include "messages/security/secret_bytes.hpp"
 #include "ports/api/routes.hpp"
+#include "ports/api/services.hpp"
 
 namespace kahuna::ports::api {
 
@@ -101,6 +102,10 @@ void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match
   const auto name = call->asked().asks_for.find("name");
   if (name && !match.rest.empty())
     return refuse(*call, {errc::invalid_argument, "name: the path has a name already; give only one of them"});
+  if (match.found->serve == serve_watch && by->login)
+    front_->end_at_logout(call->asked(), call->record(), [weak = std::weak_ptr(call)] {
+      if (const auto open = weak.lock()) open->cut_off();
+    });
   match.found->serve(
       std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context()));
 }

@@ -77,6 +77,10 @@ class front {
   }
   result<std::optional<login_token>> token_of(const request& asked) const { return callers_.token_of(asked); }
   login_guard& guard() { return guard_; }
+  // Runs `end` if the request's token is logged out while its record lasts.
+  void end_at_logout(const request& asked, call_record& record, std::function<void()> end) {
+    if (auto token = token_of(asked).value_or(std::nullopt)) record.guarded = guard_.add(std::move(*token), std::move(end));
+  }
   void log_in(const request& asked, std::string body, callers::made then) {
     callers_.log_in(asked, std::move(body), std::move(then));
   }

@@ -3,8 +3,15 @@
 namespace kahuna::ports::common {
 
 login_guard::ticket login_guard::add(messages::act_for who, std::function<void()> end) {
-  if (!is_valid_) return nullptr;
-  auto added = std::make_shared<guarded>(guarded{std::move(who), std::move(end)});
+  return is_valid_ ? add(guarded{std::move(who), std::move(end)}) : nullptr;
+}
+
+login_guard::ticket login_guard::add(login_token token, std::function<void()> end) {
+  return add(guarded{std::move(token), std::move(end)});
+}
+
+login_guard::ticket login_guard::add(guarded one) {
+  auto added = std::make_shared<guarded>(std::move(one));
   all_.push_back(added);
   judged_by_ = nullptr;
   if (look_ == nullptr) look_ = thread_.after(look_interval, [this] { look(); });
@@ -18,7 +25,9 @@ void login_guard::look() {
     std::erase_if(all_, [&](const auto& entry) {
       const auto one = entry.lock();
       if (one == nullptr) return true;
-      if (is_valid_(*newest, one->who)) return false;
+      const auto* token = std::get_if<login_token>(&one->login);
+      if (token != nullptr ? !is_logged_out(*token, *newest) : is_valid_(*newest, std::get<messages::act_for>(one->login)))
+        return false;
       invalid.push_back(entry);
       return true;
     });
@@ -26,7 +35,8 @@ void login_guard::look() {
   }
   if (users.note_use)
     for (const auto& entry : all_)
-      if (const auto one = entry.lock()) users.note_use(one->who);
+      if (const auto one = entry.lock(); one && std::holds_alternative<messages::act_for>(one->login))
+        users.note_use(std::get<messages::act_for>(one->login));
   look_ = all_.empty() ? nullptr : thread_.after(look_interval, [this] { look(); });
   for (const auto& entry : invalid)
     if (const auto one = entry.lock()) one->end();

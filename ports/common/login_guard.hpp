@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "messages/access_messages.hpp"
@@ -29,13 +30,16 @@ class login_guard {
 
   // `end` runs at most once, and never before this returns.
   [[nodiscard]] ticket add(messages::act_for who, std::function<void()> end);
+  // Guards only against the token's logout, since the gateway ends a call whose user has become invalid.
+  [[nodiscard]] ticket add(login_token token, std::function<void()> end);
 
  private:
   struct guarded {
-    messages::act_for who;
+    std::variant<messages::act_for, login_token> login;
     std::function<void()> end;
   };
 
+  ticket add(guarded one);
   void look();
 
   const std::function<known_users()> users_;

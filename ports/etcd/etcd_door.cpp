@@ -103,7 +103,9 @@ void etcd_door::serve_json(const std::shared_ptr<exchange>& call, const method& 
   }
   identify(call->asked(), what, call->record(), [this, call, &what](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return refuse(*call, status_of_stranger(by.error(), what));
-    std::make_shared<json_call>(call, what, *by, front_->context(), node_)->begin();
+    const auto served = std::make_shared<json_call>(call, what, *by, front_->context(), node_);
+    if (what.is_stream) end_at_logout(served, call->record());
+    served->begin();
   });
 }
 
@@ -127,7 +129,17 @@ void etcd_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
     });
   identify(call->asked(), *what, call->record(), [this, call, end, what](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return end(status_of_stranger(by.error(), *what));
-    std::make_shared<grpc_call>(call, *by, front_->context(), node_)->begin(*what);
+    const auto served = std::make_shared<grpc_call>(call, *by, front_->context(), node_);
+    if (what->is_stream) end_at_logout(served, call->record());
+    served->begin(*what);
+  });
+}
+
+void etcd_door::end_at_logout(const call_pointer& stream, call_record& record) {
+  if (stream->asked().from.is_trusted) return;
+  front_->end_at_logout(with_scheme(stream->asked()), record, [weak = std::weak_ptr(stream)] {
+    if (const auto open = weak.lock(); open && !open->is_over())
+      open->stop(status_of(error{errc::unauthenticated, "the token was logged out; log in again"}));
   });
 }
 

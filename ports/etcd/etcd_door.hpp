@@ -10,6 +10,7 @@
 
 #include "ports/common/front.hpp"
 #include "ports/door.hpp"
+#include "ports/etcd/call.hpp"
 #include "ports/etcd/methods.hpp"
 
 namespace kahuna::ports::etcd {
@@ -28,6 +29,7 @@ class etcd_door final : public door {
   void drain() override { front_->drain(); }
 
  private:
+  void end_at_logout(const call_pointer& stream, call_record& record);
   void identify(const request& asked, const method& what, call_record& record, common::logins::found then);
   void identify_anonymous(const caller& from, call_record& record, common::logins::found then);
   void authenticate(const request& asked, const std::string& message, std::function<void(result<std::string>)> then);

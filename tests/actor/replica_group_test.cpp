@@ -877,6 +877,8 @@ CAF_TEST(a new cluster is not ready before it has stored its first map) {
   };
   CAF_CHECK_EQUAL(why_not_ready(), "the new cluster has not stored its first partition map yet");
   of_stores.note_formed(wall_ms());
+  CAF_CHECK_EQUAL(why_not_ready(), "the new cluster has not raised its format level yet");
+  of_stores.raise(format_level_max);
   CAF_CHECK_EQUAL(why_not_ready(), "");
   end_actors(n);
   run_jobs();

@@ -1,6 +1,8 @@
 """With default settings, the programs do all that was asked, or say that they have not. Arguments: the programs' folder, and cases."""
 
 import base64
+import contextlib
+import http.client
 import json
 import os
 import random
@@ -58,10 +60,19 @@ class OpenCluster(WithShell):
     def test_an_incomplete_export_needs_consent(self):
         self.cli(given="".join(f"set cut/{number} x\n" for number in range(10)))
         lines = run([*self.shell, "export", "cut/"]).stdout.splitlines(keepends=True)
-        self.cli("import", given="".join(lines))
-        for part in "".join(lines[:4]), "":
+        self.cli("import", given="".join(lines * 2))
+        self.cli("import", "-", "from", "99", given="".join(lines), status=1)
+        for part in "".join(lines[:4]), "".join(lines[1:]), "".join(lines[:4] + lines), "":
             self.assertIn("add: anyway", self.cli("import", given=part, status=1))
             self.cli("import", "-", "anyway", given=part)
+
+    def test_a_revocation_that_finds_nothing_fails(self):
+        self.cli(given="user add shop\nrole add support\ngrant role support to shop\ngrant write on prefix services/ to shop\n")
+        for command in ("revoke write on prefix services/ from shop", "revoke role support from shop", "role remove support",
+                        "user remove shop"):
+            mistyped = command.replace("ces/", "cs/").replace("pp", "p").replace("remove shop", "remove shp")
+            self.assertIn("nothing was changed", self.cli(mistyped, status=1))
+            self.cli(command)
 
     def test_only_typed_times_need_a_unit(self):
         self.assertIn("write 3600s or 3600ms", self.cli("--format", "json", "set", "time/a", "1", "ex", "3600", status=2))
@@ -94,6 +105,15 @@ class OpenCluster(WithShell):
         stamps = [int(json.loads(line)["modified"]) for line in said.splitlines()]
         self.assertEqual(len(stamps), 3000)
         self.assertTrue(stamps == sorted(stamps))
+
+    def test_undo_keeps_a_key_that_was_only_renewed(self):
+        moment = self.ask("atomic", "set renewed/a 1 ex 3s", "set renewed/b good")["modified"]
+        self.cli("atomic", "set renewed/b bad")
+        if run([*self.shell, "extend", "renewed/a", "1h"]).returncode == 4:
+            self.skipTest("the machine has stood still for 3 s")
+        time.sleep(3)
+        self.assertEqual(self.ask(f"undo by prefix renewed/ as of {moment} yes")["deleted"], 0)
+        self.assertEqual([one["value"] for one in self.ask("scan by prefix renewed/")["items"]], ["1", "good"])
 
     def test_the_past_keeps_its_expiries(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
@@ -151,14 +171,16 @@ class SecuredCluster(WithShell):
             self.cli(f"grant {grant} to {name}")
         return "Basic " + base64.b64encode(f"{name}:{secret}".encode()).decode()
 
-    def http(self, path, login, body=None, node=0):
+    def open(self, path, login, body=None, node=0):
         sent = None if body is None else json.dumps(body).encode() if body else b""
         request = urllib.request.Request(self.urls[node] + path, sent, {"Authorization": login, "Accept": "application/json"})
         try:
-            answer = urllib.request.urlopen(request, context=ssl.create_default_context(cafile=self.folder / "certs/ca/ca.crt"))
+            return urllib.request.urlopen(request, timeout=60, context=ssl.create_default_context(cafile=self.folder / "certs/ca/ca.crt"))
         except urllib.error.HTTPError as refusal:
-            answer = refusal
-        with answer:
+            return refusal
+
+    def http(self, *request, **more):
+        with self.open(*request, **more) as answer:
             return answer.status, json.load(answer)
 
     def token(self, login):
@@ -176,6 +198,19 @@ class SecuredCluster(WithShell):
         for _ in range(65):
             self.assertEqual(self.http("/v1/logout", self.token(ann), {})[0], 200)
         self.assertEqual([self.http("/v1/keys", login)[0] for login in (ended, renewed, self.token(ann))], [401, 401, 200])
+
+    def test_a_logout_ends_the_watches_of_its_token(self):
+        token = self.token(self.add_user("ben", "read on all keys"))
+        of_etcd = {"create_request": {"key": base64.b64encode(b"watched").decode()}}
+        streams = [self.enterContext(self.open(*request, node=1))
+                   for request in (("/v1/watch?prefix=watched/", token), ("/v3/watch", token.removeprefix("Bearer "), of_etcd))]
+        self.assertEqual([stream.status for stream in streams], [200, 200])
+        self.assertEqual(self.http("/v1/logout", token, {})[0], 200)
+        deadline = time.monotonic() + 30
+        for stream in streams:
+            with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+                while stream.readline():
+                    self.assertLess(time.monotonic(), deadline)
 
     def test_the_keys_of_a_lease_need_their_rights(self):
         owner, writer = self.add_user("owner", "read, write on prefix hr/"), self.add_user("writer", "write on prefix hr/")

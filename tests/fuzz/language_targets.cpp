@@ -8,6 +8,8 @@
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 
+#include "core/base/text/units.hpp"
+
 namespace kahuna::fuzz {
 
 namespace {
@@ -34,6 +36,12 @@ std::string as_of(timestamp moment) {
   return " as of " + std::to_string(is_stamp ? moment.value : unix_ms(moment));
 }
 
+// The longest and the negative times can be written only without a unit.
+std::string written_time(std::int64_t ms) {
+  const auto number = std::to_string(ms);
+  return ms > 0 && parse_duration_ms(number + "ms") == ms ? number + "ms" : number;
+}
+
 template <class Request>
 std::string conditions(const Request& request) {
   return (request.if_value ? " cmp " + as_literal(request.if_value->view()) : "") +
@@ -45,7 +53,7 @@ std::string written(const kv::set_request& request, const std::string& op_name) 
   if (request.if_absent) line += " nx";
   if (request.if_present) line += " xx";
   line += conditions(request);
-  if (request.lifetime_ms() != 0) line += " ex " + std::to_string(request.lifetime_ms());
+  if (request.lifetime_ms() != 0) line += " ex " + written_time(request.lifetime_ms());
   return line;
 }
 std::string written(const kv::get_request& request, const std::string& op_name) {
@@ -53,7 +61,7 @@ std::string written(const kv::get_request& request, const std::string& op_name) 
          as_of(request.as_of);
 }
 std::string written(const kv::extend_request& request, const std::string& op_name) {
-  return op_name + ' ' + as_literal(request.key) + ' ' + std::to_string(request.lifetime_ms()) + conditions(request);
+  return op_name + ' ' + as_literal(request.key) + ' ' + written_time(request.lifetime_ms()) + conditions(request);
 }
 std::string written(const kv::delete_request& request, const std::string& op_name) {
   return op_name + ' ' + as_literal(request.key) + conditions(request);
@@ -73,7 +81,7 @@ std::string written(const kv::list_command& list, const std::string& op_name) {
 }
 std::string written(const kv::begin_command& begin, const std::string&) {
   return std::string("begin locking=") + (begin.locking == kv::locking_mode::optimistic ? "optimistic" : "pessimistic") +
-         " timeout=" + std::to_string(begin.timeout_ms) + (begin.is_as_of_now ? " as of now" : as_of(begin.as_of));
+         " timeout=" + written_time(begin.timeout_ms) + (begin.is_as_of_now ? " as of now" : as_of(begin.as_of));
 }
 std::string written(const kv::exists_request& request, const std::string& op_name) {
   return op_name + ' ' + as_literal(request.key) + as_of(request.as_of);
@@ -103,7 +111,7 @@ std::string written(const kv::attach_request& request, const std::string& op_nam
 }
 
 std::string with_number(std::string_view word, std::uint64_t number) { return number == 0 ? "" : std::string(word) + std::to_string(number); }
-std::string with_time(std::string_view word, std::int64_t ms) { return with_number(word, static_cast<std::uint64_t>(ms)); }
+std::string with_time(std::string_view word, std::int64_t ms) { return ms == 0 ? "" : std::string(word) + written_time(ms); }
 
 std::string written(const kv::watch_command& watch, const std::string& op_name) {
   auto line = op_name + ' ' + as_literal(watch.name);

@@ -287,7 +287,8 @@ std::vector<access::access_command> access_commands() {
           access::take_role{"web", "ann"},        access::give_rights{ann.grants, "ann"},
           access::take_rights{ann.grants, "web"}, access::show_access{}, access::save_access{}, access::restore_access{{.version = 3}},
           access::set_limits{"ann", {500, 5 << 20}}, access::add_secret{"ann", {"s", 0, "k", "l"}},
-          access::revoke_secret{"ann", false}};
+          access::revoke_secret{"ann", false},
+          access::log_out{"ann", 7}};
 }
 
 }  // namespace kahuna::fuzz

@@ -109,7 +109,8 @@ void fuzz_access_request(std::string_view input) {
   const auto wanted = access::needs_of(body->what, "ann");
   const auto is_own = [](const auto* command) { return command != nullptr && command->name == "ann"; };
   const bool is_free = std::holds_alternative<access::show_access>(body->what) || is_own(std::get_if<access::set_login>(&body->what)) ||
-                       is_own(std::get_if<access::add_secret>(&body->what)) || is_own(std::get_if<access::revoke_secret>(&body->what));
+                       is_own(std::get_if<access::add_secret>(&body->what)) || is_own(std::get_if<access::revoke_secret>(&body->what)) ||
+                       is_own(std::get_if<access::log_out>(&body->what));
   KAHUNA_CHECK(wanted.empty() == is_free);
 }
 

@@ -467,7 +467,7 @@ class Rights(WithCluster):
             openssl("-keyout", f"{file}.key", "-out", f"{file}.crt", "-subj", f"/CN={name}", "-CA", f"{authority}.crt", "-CAkey",
                     f"{authority}.key", "-addext", f"extendedKeyUsage={use}")
         cluster.run("-e", "user add apiserver", "-e", "grant read, write on prefix /registry/ to apiserver",
-                    "-e", "grant write on prefix compact to apiserver")
+                    "-e", "grant write on prefix 'compact' to apiserver")
         put = {"key": b64("/registry/a")}
         self.assertIn("needs one URI", ask("good", "kv/put", **put)["message"])
         (folder / "both.crt").write_bytes((folder / "certs/ca/ca.crt").read_bytes() + (folder / "etcd-ca.crt").read_bytes())

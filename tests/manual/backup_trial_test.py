@@ -23,7 +23,7 @@ def main() -> None:
         kahuna-cli certs user admin
         read -r < <(TMPDIR=$PWD exec kahuna-node --temporary --certs certs/n1 --listen 127.0.0.1:{port} --http off)
         export KAHUNA_CERTS=$PWD/certs/admin KAHUNA_CONNECT=127.0.0.1:{port} TMPDIR=$PWD/trial
-        kahuna-cli -e 'set a 1' -e 'set b 2' -e 'user add ann with secret' -e 'grant read on prefix a to ann'
+        kahuna-cli -e 'set a 1' -e 'set b 2' -e 'user add ann with secret' -e 'grant read on key a to ann'
         kahuna-cli backup saved
         kahuna-cli set c 3
         {recipe}

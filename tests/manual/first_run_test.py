@@ -75,6 +75,8 @@ def main() -> None:
 
     assert "names another cluster" in refusal_of("kahuna-cli cluster create n1=10.0.0.9")
     assert "authority of another cluster" in refusal_of("KAHUNA_PROFILE= kahuna-cli cluster create n1=10.0.0.9")
+    assert "It runs already" in bash("ssh 10.0.0.4 sudo kahuna-node setup < n4.invitation")
+    assert "mistyped.json" in refusal_of("KAHUNA_PROFILE=mistyped.json kahuna-cli set colour blue")
     assert "sets up a node already" in refusal_of("ssh 10.0.0.1 sudo kahuna-node setup < n3.invitation")
     assert "no complete invitation" in refusal_of("head -c 900 n1.invitation | ssh 10.0.0.2 sudo kahuna-node setup")
     unmounted = "ssh 10.0.0.2 kahuna-node --config /etc/kahuna/kahuna-node.conf --data-dir /var/lib/unmounted"

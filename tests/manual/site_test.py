@@ -99,7 +99,7 @@ class Site(unittest.TestCase):
 
     def test_the_home_page_opens_as_the_readme_does(self) -> None:
         home = self.pages[self.root / "index.html"]
-        parts = "Kahuna is a distributed key/value store", "scripts/test", "kahuna> undo", "Valkey", "If you are new to Kahuna"
+        parts = "Kahuna is a distributed key/value store", "scripts/test", "kahuna-cli undo", "Valkey", "If you are new to Kahuna"
         places = [home.text.index(part) for part in parts]
         self.assertEqual(places, sorted(places))
         self.assertIn("images/overview.png", [link for _, link in home.links])

@@ -6,9 +6,11 @@
 #include <variant>
 #include <vector>
 
+#include "client/shell/output/output.hpp"
 #include "core/base/text/ascii.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
+#include "core/routing/internal_keys.hpp"
 
 namespace kahuna::shell {
 
@@ -54,7 +56,22 @@ bool take_right_names(argument_reader& in, std::vector<right>& found) {
   return !found.empty() || in.fail_expecting(all_rights);
 }
 
-bool take_range(argument_reader& in, access::grant& range) {
+// Returns why a grant would cover other keys than it seems to, or "".
+std::string doubt_about_grant(const access::grant& range, bool is_meant_as_written) {
+  const auto& name = range.name;
+  if (const auto channels = std::string(routing::channel_bucket) + '/'; name.starts_with(channels))
+    return name.find('/', channels.size()) != std::string::npos
+               ? quote(name) + " covers no channel; write each / in a channel's name as %2F"
+               : "";
+  if (range.kind == range_kind::key || is_meant_as_written) return {};
+  if (name.ends_with('*'))
+    return "a grant has no wildcards; for all keys that start alike, write on prefix, and leave out the *";
+  if (range.kind != range_kind::prefix || name.ends_with('/') || name.ends_with(':')) return {};
+  return "the prefix " + shown(name) + " would cover " + shown(name + '0') + " too; write " + shown(name + '/') +
+         " for the keys below it, or '" + shown(name) + "' with the quotes";
+}
+
+bool take_range(argument_reader& in, bool is_grant, access::grant& range) {
   if (!in.skip("on")) return in.fail_expecting("on", ", for example: on prefix services/, or on all keys");
   if (in.skip("all")) return in.skip("keys") || in.fail_expecting("keys");
   const auto kind = word_at(in);
@@ -62,11 +79,15 @@ bool take_range(argument_reader& in, access::grant& range) {
   range.kind = kind == "key" ? range_kind::key : kind == "bucket" ? range_kind::bucket : range_kind::prefix;
   in.advance();
   const auto column = in.here().column;
+  const bool is_quoted = in.here().kind == token_kind::quoted;
   if (!in.take_text("the name of a " + kind, range.name)) return false;
   // Probably an undefined variable in a script.
   if (range.name.empty())
     return in.fail(column, kind == "prefix" ? "an empty prefix means every key; if you want all keys, write: on all keys"
                                             : "a " + kind + " needs a name; for all keys write: on all keys");
+  const bool is_meant_as_written = in.author() == line_author::program || (is_quoted && !range.name.ends_with("/*"));
+  if (auto doubt = is_grant ? doubt_about_grant(range, is_meant_as_written) : ""; !doubt.empty())
+    return in.fail(column, std::move(doubt));
   // As in lists, one final slash is optional.
   if (range.kind == range_kind::bucket && range.name.size() > 1 && range.name.ends_with('/')) range.name.pop_back();
   return true;
@@ -112,7 +133,7 @@ bool take_rights(argument_reader& in, access_order& order) {
     return in.fail(column,
                    "read and write apply to keys, the other rights to the whole cluster; use a separate command for each kind");
   access::grant range;
-  if (has_keys && !take_range(in, range)) return false;
+  if (has_keys && !take_range(in, is_grant, range)) return false;
   if (!has_keys && in.is_keyword("on"))
     return in.fail(in.here().column, "observe, operate and admin apply to the whole cluster; leave out on and what follows it");
   if (!take_holder(in, is_grant, "the name of a user or role", order)) return false;

@@ -6,7 +6,6 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "core/base/text/ascii.hpp"
-#include "core/routing/internal_keys.hpp"
 
 namespace kahuna::shell {
 
@@ -53,17 +52,33 @@ bool begins_with_password(std::string_view line) {
 
 }  // namespace
 
-std::string warning_of(const access_order& order) {
-  const auto* given = std::get_if<access::give_rights>(&order.what);
-  if (given == nullptr || given->grants.empty()) return {};
-  const auto& range = given->grants.front();
-  if (const auto channels = std::string(routing::channel_bucket) + '/'; range.name.starts_with(channels))
-    return range.name.find('/', channels.size()) == std::string::npos
-               ? ""
-               : quote(range.name) + " covers no channel; write each / in a channel's name as %2F";
-  if (range.kind != range_kind::prefix || range.name.ends_with('/') || range.name.ends_with(':')) return {};
-  return "the prefix " + quote(range.name) + " covers " + quote(range.name + "0") + " too; for only the keys below it write " +
-         quote(range.name + "/");
+std::optional<error> why_nothing_revoked(const access_order& order, const access::access_record& before) {
+  const auto nothing = [](const std::string& why, const std::string& command) {
+    return std::optional(error{errc::invalid_argument, why + ", so nothing was changed; check it with: " + command});
+  };
+  const auto& name = order.name;
+  const auto* user = access::find_user(before, name);
+  const auto* role = access::find_role(before, name);
+  const auto showing = (role != nullptr ? "role show " : "user show ") + name;
+  const auto& what = order.what;
+  if (const auto* taken = std::get_if<access::take_rights>(&what); taken != nullptr && (user != nullptr || role != nullptr)) {
+    // The cluster explains a wider grant that would remain.
+    const auto is_touched = [&](const access::grant& held) {
+      return std::ranges::any_of(taken->grants,
+                                 [&](const auto& one) { return access::covers(one, held) || access::covers(held, one); });
+    };
+    if (std::ranges::none_of(user != nullptr ? user->grants : role->grants, is_touched))
+      return nothing(name + " has no such right of its own", showing);
+  }
+  if (const auto* taken = std::get_if<access::take_role>(&what);
+      taken != nullptr && user != nullptr && !std::ranges::contains(user->roles, taken->role))
+    return nothing(name + " does not have the role " + taken->role, showing);
+  if (std::holds_alternative<access::revoke_secret>(what) && user != nullptr && !user->old_secret)
+    return nothing(name + " has only one secret", showing);
+  if (user != nullptr || role != nullptr) return std::nullopt;
+  if (std::holds_alternative<access::remove_user>(what)) return nothing("there is no user " + name, "user list");
+  if (std::holds_alternative<access::remove_role>(what)) return nothing("there is no role " + name, "role list");
+  return std::nullopt;
 }
 
 bool asks_for_password(std::string_view line) {

@@ -21,6 +21,7 @@
 
 #include "client/shell/language/command_language.hpp"
 #include "core/access/access_command.hpp"
+#include "core/base/errc.hpp"
 
 namespace kahuna::shell {
 
@@ -37,8 +38,9 @@ struct access_order {
   std::string name{};  // the user or role; for grant and revoke, the holder of the rights
 };
 
-// Warns of a likely mistake: the prefix `team1` also covers `team10`. Empty: none.
-std::string warning_of(const access_order& order);
+// The cluster accepts a revocation or removal that finds nothing, because a request may be repeated. From a person, it is
+// probably mistyped, and the access that was meant would remain.
+std::optional<error> why_nothing_revoked(const access_order& order, const access::access_record& before);
 
 // Whether the command asks for a password, which the next line may hold.
 bool asks_for_password(std::string_view line);

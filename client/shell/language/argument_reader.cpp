@@ -21,6 +21,15 @@ constexpr std::int64_t seconds_to = 100'000'000'000;
 
 bool is_whole_number(std::string_view text) { return text.find_first_not_of("-0123456789") == std::string_view::npos; }
 
+// Whether the number is a Unix time within a year from now, in milliseconds or in seconds. A round duration is not.
+bool is_near_now(std::int64_t number, std::uint64_t now_ms) {
+  constexpr std::int64_t year_ms = std::int64_t{365} * 86'400'000;
+  const auto is_near = [&](std::int64_t unit_ms) {
+    return std::abs(number - static_cast<std::int64_t>(now_ms) / unit_ms) < year_ms / unit_ms;
+  };
+  return number > 0 && now_ms > 2 * year_ms && (is_near(1) || (is_near(1000) && number % 3'600'000 != 0));
+}
+
 std::string range_of(std::int64_t low, std::int64_t high) {
   return " is out of range; it must be " + std::to_string(low) + " to " + std::to_string(high);
 }
@@ -119,6 +128,8 @@ bool argument_reader::take_time(std::string_view what, std::int64_t& ms, std::in
   const auto text = time_text();
   if (const auto why = author_ == line_author::person ? why_unit_is_needed(text) : std::nullopt)
     return fail(here_.column, "the time " + text + ' ' + *why);
+  if (author_ == line_author::person && is_near_now(parse_whole<std::int64_t>(text).value_or(0), now_ms_))
+    return fail(here_.column, text + " looks like a Unix time; give the time from now with its unit, such as 60s");
   if (is_whole_number(text)) return take_number(what, ms, low, high);
   const auto parsed = parse_duration_ms(text);
   if (!parsed) return fail_expecting_time(what);

@@ -30,7 +30,10 @@ bool check_address(argument_reader& in, const std::string& address, const std::s
 
 bool take_as_of(argument_reader& in, command_draft& draft) {
   moment when;
+  const auto column = in.here().column;
   if (!in.take_moment(when)) return false;
+  if (in.author() == line_author::person && when.stamp != timestamp{} && is_before_2000(when))
+    return in.fail(column, std::string(before_2000_words));
   auto& command = std::get<kv::command>(draft.what);
   std::visit(
       [&](auto& what) {

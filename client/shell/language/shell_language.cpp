@@ -44,7 +44,7 @@ const row_index& rows_by_word() {
 // What looks like an option, or like a word of another language, among several keys. Taken for a key it would turn a condition that is
 // misspelt into a deletion without any.
 bool is_doubtful_key(std::string_view word) {
-  static constexpr std::array<std::string_view, 15> doubtful{"nx", "xx",    "ex",  "px", "yes",      "limit", "after",  "at",
+  static constexpr std::array<std::string_view, 16> doubtful{"preview", "nx", "xx",    "ex",  "px", "yes",      "limit", "after",  "at",
                                                              "as", "rev", "if", "revision", "from",  "where", "compare"};
   const auto lowered = to_lower(word.substr(0, 16));
   return word.starts_with('-') || std::find(doubtful.begin(), doubtful.end(), lowered) != doubtful.end() ||
@@ -135,9 +135,20 @@ class line_parser {
       if (!argument.take || (argument.label.starts_with('[') && is_left_out())) continue;
       is_bare_value_ = argument.label == "VALUE" && in_.here().kind == token_kind::word;
       note_option_as_text(argument.label);
+      if (row_->takes_more_keys() && !check_first_key()) return false;
       if (!argument.take(in_, draft_)) return false;
     }
     return !row_->takes_more_keys() || take_more_keys();
+  }
+
+  // `delete prefix a/` would delete two keys that do not exist.
+  bool check_first_key() {
+    const auto next = in_.next();
+    const bool lacks_by = (in_.is_keyword("prefix") || in_.is_keyword("bucket")) && next.kind != token_kind::end &&
+                          std::ranges::none_of(row_->options, [&](const auto& one) { return head_of(one.words) == to_lower(next.text); });
+    if (!lacks_by || in_.author() != line_author::person) return true;
+    const auto word = to_lower(in_.here().text);
+    return in_.fail(in_.here().column, "for the keys of a " + word + ", write by " + word + "; for a key of that name, write '" + word + "' with the quotes");
   }
 
   // `set k $VALUE nx` with an empty variable is `set k nx`, which would store the word.

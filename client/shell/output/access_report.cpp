@@ -157,11 +157,10 @@ result<access_answer> answer_to(const access_order& order, access::access_record
 }
 
 std::string warning_of(const access_answer& a) {
-  if (a.had_one_secret) return a.order.name + " had only one secret, so nothing was revoked";
   if (const auto* set = std::get_if<access::set_limits>(&a.order.what);
       set != nullptr && !set->limits.is_none() && a.self.empty())
     return "this cluster is open, so its clients have no users; the limits apply once it is secured";
-  if (!std::holds_alternative<access::revoke_certificates>(a.order.what)) return warning_of(a.order);
+  if (!std::holds_alternative<access::revoke_certificates>(a.order.what)) return {};
   const auto* user = access::find_user(a.record, a.order.name);
   if (user == nullptr || !user->login) return {};
   const auto means = std::string(json::login_of(*user));

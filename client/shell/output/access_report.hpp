@@ -22,7 +22,6 @@ struct access_answer {
   std::string self{};                        // the asking user, for whoami; "": anonymous
   bool was_there = false;                    // the user or role to add existed
   std::optional<access::use_report> uses{};  // missing: unknown
-  bool had_one_secret = false;               // so there was none to revoke
 };
 
 // Selects the answer to the order; invalid_argument: there is no such user or role.

@@ -47,7 +47,9 @@ bool is_refusal(const request& asked, const outcome& what) {
                         [](const kv::release_response& r) { return !r.is_unlocked; },
                         [](const kv::relock_response& r) { return !r.is_relocked; },
                         [](const status_answer& s) { return judge(s.overview).word == "impaired"; },
-                        [](const undo_answer& u) { return u.has_changed && !u.is_written && !u.plan->differences.empty(); },
+                        [](const undo_answer& u) {
+                          return u.plan->differences.empty() ? u.plan->compared == 0 : u.has_changed && !u.is_written;
+                        },
                         [&](const script_answer& s) {
                           return is_no(what) && (!s.is_done() || s.response.status == kv::script_status::not_set);
                         },

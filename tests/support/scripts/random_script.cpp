@@ -105,7 +105,8 @@ class tree_maker {
       case 3:
         return dice_.chance(1, 10) ? integer(std::numeric_limits<std::int64_t>::max()) : call("rev", {variable("v")});
       case 4:
-        return dice_.chance(1, 8) ? variable("v") : call("len", {call("to_str", {variable("v")})});
+        return dice_.chance(1, 8) ? variable("v")
+                                  : call("len", {call(dice_.chance(1, 8) ? "to_str" : "to_json", {variable("v")})});
       case 5:
       case 6:
       case 7:
@@ -166,7 +167,7 @@ class tree_maker {
       case 2:
       case 3: {
         const auto* sign = one_of({"==", "!="});
-        return binary(sign, variable(one_of({"v", "e"})), constant({}));
+        return binary(sign, variable(dice_.chance(1, 8) ? "e" : "v"), constant({}));
       }
       case 4:
         return operation("NOT", {condition(depth - 1)});

@@ -26,6 +26,7 @@ struct datum {
   std::string key{};
   std::int64_t revision = kv::no_revision;
   bool is_written = false;
+  bool is_of_exists = false;
 };
 
 struct ending {
@@ -126,7 +127,14 @@ int order_of(const datum& left, const datum& right) {
   return compare(number_of(left).number, number_of(right).number);
 }
 
+// Returns the text of a value that is stored, compared or converted.
+std::string present_text_of(const datum& d) {
+  require(d.type != script_type::null);
+  return text_of(d);
+}
+
 bool are_equal(const datum& a, const datum& b) {
+  require(!(a.is_of_exists && b.type == script_type::null) && !(b.is_of_exists && a.type == script_type::null));
   if (a.type == script_type::null || b.type == script_type::null) return a.type == b.type;
   if (is_numeric(a) || is_numeric(b)) return order_of(a, b) == 0;
   require(a.type == b.type && a.type != script_type::array);
@@ -210,7 +218,7 @@ datum called(const std::string& name, const std::vector<datum>& arguments) {
   if (name.starts_with("is_")) return of_bool(name == tests[static_cast<int>(first.type)]);
   if (name == "rev") return of_integer(first.revision);
   if (name == "count") return of_integer(typed(first, script_type::array).elements.size());
-  if (name == "to_str") return of_text(text_of(first));
+  if (name == "to_str") return of_text(present_text_of(first));
   if (name == "to_json") return of_text(json_of(first));
   if (name == "to_int" || name == "to_float") {
     const bool is_plain = first.type == script_type::boolean || (first.type == script_type::string && first.text.empty());
@@ -323,20 +331,20 @@ class interpreter {
     const bool is_found = result_.type == script_type::string || !result_.elements.empty();
     succeeded_["FOUND"] = is_found;
     status_ = !is_found ? script_status::not_found : s.word == "EXISTS" ? script_status::exists : script_status::found;
-    if (status_ == script_status::exists)
-      result_ = {script_type::boolean, 1, {}, {}, s.key, result_.revision, result_.is_written};
+    if (s.word == "EXISTS")
+      result_ = {script_type::boolean, is_found ? 1.0L : 0.0L, {}, {}, s.key, result_.revision, result_.is_written, true};
     if (!s.variable.empty()) variables_[s.variable] = result_;
   }
 
   bool set(const script_statement& s, const datum& old) {
     const place key{s.space, s.key};
-    stored_key made{text_of(evaluate(s.operands[0])), store_.contains(key) ? store_[key].revision + 1 : 0};
+    stored_key made{present_text_of(evaluate(s.operands[0])), store_.contains(key) ? store_[key].revision + 1 : 0};
     const bool is_present = old.type != script_type::null;
     bool holds = true;
     for (const auto& option : s.parts) {
       const auto operand = option.operands.empty() ? datum{} : evaluate(option.operands[0]);
       if (option.word == "NX" || option.word == "XX") holds &= is_present == (option.word == "XX");
-      if (option.word == "CMP") holds &= text_of(operand) == old.text && is_present;
+      if (option.word == "CMP") holds &= present_text_of(operand) == old.text && is_present;
       if (option.word == "CMPREV") holds &= whole_of(operand) == old.revision;
       made.expires |= option.word == "KEEPTTL" && is_present && seen_[key].expires;
       if (option.word == "EX") require(whole_of(operand) > 0);

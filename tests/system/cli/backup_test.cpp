@@ -105,7 +105,7 @@ CAF_TEST(undo restores keys that were deleted or changed by mistake) {
   here.cli({}, "delete services/a\nset services/b 20\nset services/new x\nset other 2\n");
   const auto bad = here.keys("services/");
 
-  const auto shown = here.cli({"undo", "by", "prefix", "services/", "as", "of", good});
+  const auto shown = here.cli({"undo", "by", "prefix", "services/", "as", "of", good, "preview"});
   CAF_CHECK(has(shown, "+ services/a  \"1\"\n~ services/b  \"20\" → \"2\"\n- services/new  \"x\"\n3 of 4 keys differ"));
   CAF_CHECK(has(shown, " differ; 1 to restore, 1 to change, 1 to delete\n"));
   CAF_CHECK_EQUAL(here.keys("services/"), bad);
@@ -113,7 +113,7 @@ CAF_TEST(undo restores keys that were deleted or changed by mistake) {
   CAF_CHECK(has(written, "3 keys written; 1 restored, 1 changed, 1 deleted; to undo this: undo by prefix services/ as of "));
   CAF_CHECK_EQUAL(here.keys("services/"), before);
   CAF_CHECK(has(here.cli({"undo", "by", "prefix", "services/", "as", "of", good, "yes"}), "0 of 3 keys differ"));
-  CAF_CHECK(has(here.cli({"undo", "by", "prefix", "misspelt/", "as", "of", good}),
+  CAF_CHECK(has(here.cli({"undo", "by", "prefix", "misspelt/", "as", "of", good}, "", 4),
                 "0 of 0 keys differ; no such key exists now or existed at that moment"));
   // As the answer says.
   std::smatch moment;
@@ -626,15 +626,15 @@ CAF_TEST(top names a backup) {
   CAF_CHECK(has(here.cli({"top", "once"}), "127.0.0.1 (backup)"));
 }
 
-CAF_TEST(slips in the commands for backups and history draw remarks) {
+CAF_TEST(slips in the commands for backups and history are refused) {
   const temporary_directory folder;
   const auto archive = folder.path().string();
   served here(one_node);
   here.cli({"set", "a/1", "1"});
   CAF_CHECK(has(here.cli({"backup", archive, "14d"}, "", 1), "write: keep 14d"));
-  CAF_CHECK(has(here.cli({"backup", archive, "keep", "7776000"}), "keep 7776000 has no unit"));
-  const auto mistyped = here.cli({"backup", archive + "/part", "b/"});
-  CAF_CHECK(has(mistyped, "no key starts with b/") && has(mistyped, "0 keys under the prefix b/"));
+  CAF_CHECK(has(here.cli({"backup", archive, "keep", "7776000"}, "", 2), "7776000 has no unit"));
+  CAF_CHECK(has(here.cli({"backup", archive + "/part", "b/"}, "", 1), "no key starts with b/"));
+  CAF_CHECK(!std::filesystem::exists(archive + "/part"));
   CAF_CHECK(has(here.cli({"backup", archive + "/missing/"}, "", 1), "missing/ is not a folder"));
   here.cli({"set", "14d", "1"});
   CAF_CHECK(has(here.cli({"backup", archive + "/days", "14d"}), "1 key under the prefix 14d"));
@@ -643,12 +643,12 @@ CAF_TEST(slips in the commands for backups and history draw remarks) {
       milliseconds(60'000), [&] { return here.as_json("cluster set history c/ 1m no backups")["status"] == "set"; },
       milliseconds(50)));
   CAF_CHECK(has(here.cli({"cluster", "set", "history", "c/", "revisions", "5"}), "former rule, which was: c/ 1m no backups\n"));
-  CAF_CHECK(has(here.cli({"cluster", "set", "history", "max-age", "7d"}), "\n-- to remove this rule again: "));
+  CAF_CHECK(has(here.cli({"cluster", "set", "history", "max-age", "7d"}, "", 2), "cluster set history-max-age TIME"));
 
   here.cli({"user", "add", "shop", "with", "secret"});
   here.cli({"user", "add-secret", "shop"});
   CAF_CHECK(here.cli({"user", "revoke-secret", "shop", "old"}).find("nothing") == std::string::npos);
-  CAF_CHECK(has(here.cli({"user", "revoke-secret", "shop", "old"}), "-- shop had only one secret, so nothing was revoked"));
+  CAF_CHECK(has(here.cli({"user", "revoke-secret", "shop", "old"}, "", 1), "shop has only one secret, so nothing was changed"));
 }
 
 CAF_TEST(the keys of a second cluster are added without harm to the first) {

@@ -68,7 +68,7 @@ CAF_TEST(the same session gives the same answers on every node) {
     const auto session = nodes.run_cli(node, {"--format", "json"},
                                        "set " + k + " \"1\"\nset " + k + " \"2\" cmprev 0\nget " + k + "\nget " + k +
                                            " at 0\nset " + k + " \"9\" nx\n");
-    CAF_CHECK_EQUAL(session.status, 0);
+    CAF_CHECK_EQUAL(session.status, 4);
     CAF_CHECK_EQUAL(session.error, "");
     const auto found = answers(session.output);
     const std::vector<json> expected{

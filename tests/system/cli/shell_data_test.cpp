@@ -212,8 +212,8 @@ CAF_TEST(what is exported can be imported) {
   CAF_CHECK_EQUAL(std::count(all.begin(), all.end(), '\n'), 5001);
   CAF_CHECK_EQUAL(exported({"big/7/", "limit", "2", "after", "big/7/1057"}).find("{\"key\":\"big/7/107\""), 0u);
   const auto misnamed = cli({"export", "./all.jsonl"});
-  CAF_CHECK_EQUAL(misnamed.status, 0);
-  CAF_CHECK(misnamed.error.contains("; ./all.jsonl is a prefix of keys; to write a file: "));
+  CAF_CHECK_EQUAL(misnamed.status, 1);
+  CAF_CHECK(misnamed.error.contains("no key starts with ./all.jsonl; to write a file of that name: "));
   CAF_CHECK(misnamed.error.ends_with(" export > FILE\n"));
   // A truncated file ends with a whole line; the suggested command writes the rest.
   const temporary_directory home;

@@ -45,16 +45,16 @@ CAF_TEST(the exit status is 0 only after a commit) {
   CAF_CHECK_EQUAL(said({"eval", "RETURN concat(@v, '!')", "v=a\n", "--raw"}), "0|a\n!|");
   CAF_CHECK_EQUAL(said({"eval", "GET none"}), "0|committed r-1 not found\n|");
   CAF_CHECK_EQUAL(said({"--check", "eval", "GET none"}), "4|committed r-1 not found\n|");
-  CAF_CHECK_EQUAL(said({"eval", "SET k 1 THROW 'no'"}), "1|thrown in line 1, column 9: no\n|");
+  CAF_CHECK_EQUAL(said({"eval", "SET k 1 THROW 'no'"}), "4|thrown in line 1, column 9: no\n|");
   CAF_CHECK_EQUAL(said({"--check", "eval", "BEGIN SET k 1 RETURN 2 END"}), "4|rolled back 2\n|");
-  CAF_CHECK_EQUAL(said({"eval", "BEGIN SET k 1 END"}), "1|rolled back\n|");
-  CAF_CHECK_EQUAL(said({"--raw", "eval", "THROW 'no'"}), "1||kahuna-cli: thrown in line 1, column 1: no\n");
+  CAF_CHECK_EQUAL(said({"eval", "BEGIN SET k 1 END"}), "4|rolled back\n|");
+  CAF_CHECK_EQUAL(said({"--raw", "eval", "THROW 'no'"}), "4||kahuna-cli: thrown in line 1, column 1: no\n");
   CAF_CHECK(
-      said({"--format", "json", "eval", "THROW 'no'"}).starts_with(R"(1|{"op":"eval","status":"thrown","message":"no",)"));
+      said({"--format", "json", "eval", "THROW 'no'"}).starts_with(R"(4|{"op":"eval","status":"thrown","message":"no",)"));
   const auto invalid = said({"--check", "eval", "SET k 1\nGET k END"});
   CAF_CHECK(invalid.starts_with("1||error: invalid_argument: line 2, column 7: "));
   CAF_CHECK(invalid.ends_with("\n  GET k END\n        ^\n"));
-  CAF_CHECK_EQUAL(said({"--on-error", "stop"}, "eval \"THROW 'no'\"\nset k 1\n"), "1|thrown in line 1, column 1: no\n|");
+  CAF_CHECK_EQUAL(said({"--on-error", "stop"}, "eval \"THROW 'no'\"\nset k 1\n"), "4|thrown in line 1, column 1: no\n|");
   CAF_CHECK_EQUAL(said({"exists", "k"}), "0|r-1 not found\n|");
 }
 
@@ -94,13 +94,13 @@ CAF_TEST(the lines of a script never run as commands) {
 }
 
 CAF_TEST(atomic changes all keys or none) {
-  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).contains("write 60s or 60ms"));
+  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).starts_with("2||"));
   said({"set", "ann", "7"});
   const std::vector<std::string> transfer{"atomic", "add ben 5", "add ann -5 min 0"};
   CAF_CHECK_EQUAL(said(transfer), "0|r0 ben added 5\nr1 ann added 2\ncommitted\n|");
-  CAF_CHECK_EQUAL(said(transfer), "1|r1 ann not added 2\nnot committed\n|");
+  CAF_CHECK_EQUAL(said(transfer), "4|r1 ann not added 2\nnot committed\n|");
   CAF_CHECK_EQUAL(said({"add", "ann", "-3", "min", "0", "--raw"}),
-                  "1||kahuna-cli: ann stays 2, since the sum would be out of range\n");
+                  "4||kahuna-cli: ann stays 2, since the sum would be out of range\n");
   const auto asked = nodes.run_cli(1, {"--format", "json"}, R"({"id":7,"command":["atomic","get ann","get ben"]})");
   const auto answer = json::parse(asked.output);
   CAF_CHECK_EQUAL(answer.value("id", 0), 7);

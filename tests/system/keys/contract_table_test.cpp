@@ -194,7 +194,8 @@ void check_table(cluster& nodes, int through, bool is_ephemeral, const std::stri
   }
   const auto answered = nodes.run_cli(through, {}, commands);
   const bool has_errors = std::ranges::any_of(cells, [](const cell& c) { return c.expected.starts_with("error: "); });
-  CAF_CHECK_EQUAL(answered.status, has_errors ? 1 : 0);
+  const bool has_refusals = std::regex_search(answered.output, std::regex(" not (set|deleted|extended|added) "));
+  CAF_CHECK_EQUAL(answered.status, has_errors ? 1 : has_refusals ? 4 : 0);
   const auto lines = lines_of(answered.output);
   std::size_t at = 0;
   for (const auto& c : cells) {

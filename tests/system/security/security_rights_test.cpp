@@ -145,6 +145,7 @@ access-restore             no     no     no     no       no       yes   no  no
 access-limit               no     no     no     no       no       yes   no  no
 access-add_secret          no     no     no     no       no       yes   no  no
 access-revoke_secret       no     no     no     no       no       yes   no  no
+access-log_out             no     no     no     no       no       yes   no  no
 
 ping                       yes    yes    yes    yes      yes      yes   yes yes
 cluster_request            no     no     no     yes      no       yes   yes no
@@ -381,7 +382,8 @@ std::vector<std::pair<std::string, rights::access_command>> access_commands() {
           {"access-restore", rights::restore_access{{.roles = {{"not a name"}}}}},
           {"access-limit", rights::set_limits{"nobody", {500, 0}}},
           {"access-add_secret", rights::add_secret{"ghost"}},
-          {"access-revoke_secret", rights::revoke_secret{"ghost"}}};
+          {"access-revoke_secret", rights::revoke_secret{"ghost"}},
+          {"access-log_out", rights::log_out{"ghost"}}};
 }
 
 template <class... Alternatives, class Samples>

@@ -327,11 +327,32 @@ CAF_TEST(a line that may be meant otherwise is not run) {
   for (const auto* line : {"set k 'nx'", "set k \"\" nx", "set k nx nx", "get yes", "keys limit 5"}) CAF_CHECK_EQUAL(refusal_of(line), "");
   for (const auto* line : {"SET a 1 EX 3600", "extend a 3600", "eextend a 3600", "lock a ex 3600", "relock a 7 3600", "lock a wait 3600", "atomic 'set a 1 ex 3600'"})
     CAF_CHECK(refusal_of(line).ends_with("the time 3600 has no unit, and may mean seconds or milliseconds; write 3600s or 3600ms\n"));
+  for (const auto& [line, advice] : {std::pair{"delete a preview"s, "to use it as a key"}, {"delete prefix a/", "write by prefix"}, {"get a as of 5", "before 2000"},
+                                     {"set a 1 ex " + std::to_string(unix_now_ms() + 60'000), "Unix time"}, {"extend a " + std::to_string(unix_now_ms() / 1000 | 1), "Unix time"}})
+    CAF_CHECK(refusal_of(line).contains(advice));
   for (const std::string clear : {"ex 3600s", "ex 3600ms", "ex 1500", "ex 10000", "ex 3600000", "cmp 3600"}) CAF_CHECK_EQUAL(refusal_of("set a 1 " + clear), "");
 }
 
+CAF_TEST(the commands of a transaction that has not begun are not run) {
+  for (const std::string begin : {"begin timeout=60", "begn", "BEGIN TRANSACTION", "start transaction", R"({"command":["begin","now"]})", "begin"}) {
+    std::vector<std::string> sent;
+    session s(
+        [&](const request& what) {
+          sent.push_back(std::get<kv::statement>(what).op_name);
+          return to_answer(what, error{errc::unavailable, "no leader"}, std::chrono::steady_clock::now());
+        },
+        {output_format::json, list_footer::shown}, output, error_output);
+    s.set_policy(error_policy::roll_back);
+    std::istringstream input(begin + "\nadd a -5 min 0\nadd b 5\nrollback\nget a\n");
+    s.run_lines(input);
+    std::erase(sent, "begin");
+    CAF_CHECK(sent == std::vector<std::string>{"get"});
+    CAF_CHECK(s.has_failed());
+  }
+}
+
 CAF_TEST(reads as of a moment need no commit) {
-  for (const std::string how : {"now", "17"}) {
+  for (const std::string how : {"now", "17s"}) {
     session s(
         [](const request& what) {
           const bool is_begin = std::get<kv::statement>(what).op_name == "begin";

@@ -163,7 +163,7 @@ CAF_TEST(nodes keep the history until a slow reader has finished) {
       std::exchange(timers, {})[0].second();
       CAF_CHECK_EQUAL(settled.size(), 4u);
       for (const auto& [partition, moment] : settled)
-        CAF_CHECK_EQUAL(moment, options.as_of != timestamp{} ? options.as_of : timestamp{55});
+        CAF_CHECK_EQUAL(moment, options.as_of != timestamp{} ? options.as_of : timestamp{1003});
     }
     while (is_more_there()) continue;
     settled.clear();

@@ -132,9 +132,22 @@ CAF_TEST(a lost view is reported as unavailable) {
   CAF_CHECK_EQUAL(heard(), "unavailable");
 }
 
+CAF_TEST(the clocks of a few keys are read after the keys have waited for their transactions) {
+  std::optional<timestamp> moment;
+  const std::vector<std::string> keys{"a/1", "a/2"};
+  read_clocks_of(channel, keys, kv::durability::persistent, [&](const result<timestamp>& now) { moment = now.value(); });
+  reply(error{errc::permission_denied, "not this key"});
+  CAF_CHECK_EQUAL(only<kv::exists_request>().key, "a/2");
+  reply(kv::exists_response{});
+  CAF_CHECK(only<kv::read_clock_request>().partition == channel.partition_of("a/1"));
+  reply(kv::clock_response{timestamp{9}});
+  CAF_CHECK(moment == timestamp{9});
+}
+
 CAF_TEST(a scan is merged from all partitions) {
   for (const std::uint32_t limit : {0, 3}) {
     read({list_kind::scan, "k", {.limit = limit}});
+    for (int partition = 0; partition < 4; ++partition) reply(kv::clock_response{timestamp{5}});
     CAF_CHECK_EQUAL(asked.size(), 4u);
     for (int i = 9; i > 5; --i) reply(page({"k" + std::to_string(i)}));
     CAF_CHECK_EQUAL(heard(), limit == 0 ? "k6 k7 k8 k9 " : "k6 k7 k8 …");
@@ -143,6 +156,7 @@ CAF_TEST(a scan is merged from all partitions) {
 
 CAF_TEST(a list fails with its first part that fails) {
   read({list_kind::scan, "k", {}});
+  for (int partition = 0; partition < 4; ++partition) reply(kv::clock_response{timestamp{5}});
   reply(error{errc::data_corrupted, "damaged"});
   CAF_CHECK_EQUAL(heard(), "data_corrupted");
   while (!asked.empty()) reply(page({}));

@@ -112,7 +112,7 @@ CAF_TEST(a doubtful time is refused) {
   for (const auto& [time, advice] : {std::pair{"6M", "min"}, {"604800", "604800s"}}) {
     const auto refused = load({"--history-max-age", time});
     CAF_REQUIRE(!refused.has_value());
-    CAF_CHECK(refused.error().message.starts_with("--history-max-age: '" + std::string(time) + "' is "));
+    CAF_CHECK(refused.error().message.starts_with("--history-max-age: '" + std::string(time) + "' "));
     CAF_CHECK(refused.error().message.contains(advice));
   }
   CAF_CHECK_EQUAL(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).history_max_age_ms, 604'800'000u);
@@ -184,7 +184,7 @@ CAF_TEST(what does not fit together is refused) {
 
 CAF_TEST(a file is read as people save it) {
   const kahuna::testing::temporary_directory directory;
-  const std::string clean = "node-id = n7\nlog-level = debug\nelection-timeout = 400\nmax-value-size = 2097152\nhistory-max-age = 604800000\n";
+  const std::string clean = "node-id = n7\nlog-level = debug\nelection-timeout = 400ms\nmax-value-size = 2097152\nhistory-max-age = 7d\n";
   const auto check_same = [&](const std::string& text) {
     const auto options = options_of({"--config", write_file(directory, text)});
     CAF_CHECK_EQUAL(options.node_id, "n7");

@@ -239,7 +239,8 @@ std::vector<access::access_command> access_commands() {
           revoke_certificates{"ann"}, add_role{"web"}, remove_role{"web"}, give_role{"web", "ann"}, take_role{"web", "ann"},
           give_rights{grants, "web"}, take_rights{grants, "web"}, show_access{}, save_access{},
           restore_access{sample_record()}, set_limits{"ann", {500, 5 << 20}}, add_secret{"ann", sample_verifier},
-          revoke_secret{"ann", false}};
+          revoke_secret{"ann", false},
+          log_out{"ann", 7}};
 }
 
 const act_for sample_acting{"ann", shown_by::password, 300, "5f", "10.0.0.7"};
@@ -368,7 +369,7 @@ CAF_TEST(the bytes of each record are what they were) {
   const auto map_of_level_3 = map_of_level_1 + "0303" "00" "0105" "018090fbd309";
   check_stored(map_with_history(), "03" + map_of_level_3);
   check_stored(map_with_leaders(), "04" + map_of_level_3 + "00" "02" "01" "01" "0002ac02" "00");
-  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_history{{5, std::nullopt}}})), "0009" "05" "01" "01" "0105" "00" "00" "00");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_history{{5, std::nullopt}}}, 9)), "0009" "05" "01" "01" "0105" "00" "00" "00");
   check_stored(kv::client_window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}}}}, "0007030901000401" "0208");
   check_stored(kv::client_window{7, 3, timestamp{9}, {{4, true, 1, timestamp{8}, 5}}}, "0007030901010401" "0208" "010a");
   const auto step_of = [](const kv::transaction_step& step) { return hex(encode(step)); };
@@ -413,7 +414,9 @@ CAF_TEST(the bytes of logins and rights are what they were) {
   // From level 6 on, a user has the version 1, and ends with its two limits.
   check_stored(sample_record(), record.substr(0, 6) + "01" + record.substr(8, 42) + "000000" + record.substr(50));
   // From level 8 on, it has the version 2, and ends with its old secret and that secret's time.
-  CAF_CHECK_EQUAL(hex(encode(sample_record())), record.substr(0, 6) + "02" + record.substr(8, 42) + "0000000000" + record.substr(50));
+  CAF_CHECK_EQUAL(hex(encode(sample_record(), 9)), record.substr(0, 6) + "02" + record.substr(8, 42) + "0000000000" + record.substr(50));
+  // From level 10 on, it has the version 3, and ends with its ended logins.
+  CAF_CHECK_EQUAL(hex(encode(sample_record())), record.substr(0, 6) + "03" + record.substr(8, 42) + "00000000000000" + record.substr(50));
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::add_secret{"ann", sample_verifier}})), "0009" "0f" "0003616e6e" "0001730f016b016c");
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::revoke_secret{"ann", true}})), "0009" "10" "0003616e6e" "01");
   // News and replies end with the uses of secrets.
@@ -555,7 +558,9 @@ CAF_TEST(the bytes of horizons and options of history and unreached members are 
   condition.unreached = {node_id{3}};
   condition.trouble_kinds = {"k"};
   condition.common_options = {"o"};
-  check_grown(condition, "05", "01" "000170ac02010203040506" "010107010800" "0103" "01016b" "01016f");
+  CAF_CHECK(hex(encode(condition, 9)).ends_with("01" "000170ac02010203040506" "010107010800" "0103" "01016b" "01016f"));
+  condition.inherited_options = {"i"};
+  check_grown(condition, "06", "02010701080000" "0103" "01016b" "01016f" "010169");
   check_round_trip(condition);
 }
 

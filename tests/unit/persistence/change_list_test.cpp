@@ -198,7 +198,7 @@ CAF_TEST(an extension is not listed as a change and removes the row of a known e
                                       text(timestamp_at(8), "k", kind::set, 1) + text(timestamp_at(20), "k", kind::expires, 1));
 }
 
-CAF_TEST(only the last extension of a key is listed) {
+CAF_TEST(every extension of a key stays listed) {
   const auto store = open_store(std::make_shared<memory_store>());
   const auto extensions = [&] {
     std::string rows;
@@ -215,12 +215,13 @@ CAF_TEST(only the last extension of a key is listed) {
     version.modified = timestamp_at(ms);
     apply_entry(*store, {{"k", version}});
   }
-  CAF_CHECK(extensions().ends_with("40000 kr3 "));
+  const auto all = extensions();
+  CAF_CHECK(all.starts_with("2000 kr3 4000 kr3 ") && all.ends_with("40000 kr3 "));
   for (int i = 0; i < 20; ++i) {
     apply_entry(*store, {{"other", made(i, timestamp_at(240'000 + static_cast<std::uint64_t>(i)).value)}});
     store->checkpoint({});
   }
-  CAF_CHECK_EQUAL(extensions(), "40000 kr3 ");
+  CAF_CHECK_EQUAL(extensions(), all);
 }
 
 CAF_TEST(locks are listed and internal records are left out) {
@@ -342,7 +343,7 @@ expiries expiries_in(const data_store& store, timestamp upto) {
 
 }  // namespace
 
-CAF_TEST(a key that is extended all the time has only a few rows) {
+CAF_TEST(a key that is extended all the time keeps no rows for its stale expiries) {
   const auto disk = std::make_shared<memory_store>();
   const auto store = open_store(disk);
   std::uint64_t ms = 100'000;
@@ -355,10 +356,11 @@ CAF_TEST(a key that is extended all the time has only a few rows) {
     apply_entry(*store, {{"kept", extended(kept, now(), ms + 1'000)}});
     if (i % 1'024 == 0) store->checkpoint({});
   }
-  // For both keys, the start of the list, the position of the check, and a block; and the extensions of the last three minutes.
+  // For both keys, the start of the list, the position of the check, and a block; the stale expiries of the last three minutes,
+  // and all extensions.
   store->checkpoint({});
   store->write_out();
-  CAF_CHECK_LESS(records_in(*disk, family::change), 7u + 1'801u);
+  CAF_CHECK_LESS(records_in(*disk, family::change), 7u + 1'801u + 100'000u);
   const auto last = timestamp_at(ms + 1'000);
   CAF_CHECK_EQUAL(expiries_in(*store, last).told,
                   text(timestamp_at(100'500), "left", kind::expires, 0) + text(last, "kept", kind::expires, 0));

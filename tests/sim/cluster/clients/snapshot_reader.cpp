@@ -29,6 +29,9 @@ void snapshot_reader::begin_work() {
     for (int key = 0; key < append_client::keys_per_bucket; ++key) work_.reads[append_client::key_name(bucket, key)] = {};
   if (w.dice.chance(1, 3)) {
     work_.note = "a get of several keys";
+    // A few keys lack the partition that has decided a transaction.
+    while (work_.reads.size() > 2 && !w.dice.chance(1, 10))
+      work_.reads.erase(std::next(work_.reads.begin(), static_cast<std::ptrdiff_t>(w.dice.below(work_.reads.size()))));
     const auto keys = work_.reads | std::views::keys | std::ranges::to<std::vector>();
     return kahuna::client::read_clocks_of(channel(), keys, kv::durability::persistent,
                                           [this](const result<timestamp>& now) { now ? get_all(*now) : end_work(false); });

@@ -67,9 +67,8 @@ CAF_TEST(an error says which word was expected) {
   CAF_CHECK_EQUAL(why_not({"backup", "list", "dir", "more"}), "expected nothing more, found more");
   CAF_CHECK_EQUAL(why_not({"backup", "dir", "keep", "soon"}), "expected a time, such as 1d, found soon");
   CAF_CHECK_EQUAL(why_not({"backup", ""}), "the name of the file or folder is empty; give one");
-  CAF_CHECK_EQUAL(
-      why_not({"backup", "dir", "keep", "14"}),
-      "keep 14 is only 14 ms, and older backups would be lost for good; for days write 14d, or 14ms if so little is meant");
+  CAF_CHECK_EQUAL(why_not({"backup", "dir", "keep", "14"}),
+                  "the time 14 has no unit, and older data is deleted for good; write 14d or 14ms");
   CAF_CHECK(why_not({"backup", "dir", "keep", "1M"}).contains("M could mean minutes or months"));
   CAF_CHECK(why_not({"backup", "keep", "1M"}).starts_with("name a folder"));
   CAF_CHECK_EQUAL(backup_of({"backup", "dir", "keep", "14", "days", "full", "1d"}).keep_ms, 14 * std::uint64_t{86'400'000});

@@ -135,15 +135,18 @@ CAF_TEST(a password in a command is refused and not repeated in the error) {
   CAF_CHECK(!asks_for_password("get user"));
 }
 
-CAF_TEST(a grant on channels gets a warning only for a slash that is not escaped) {
-  CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/socket.io' to ann")), "");
-  CAF_CHECK_EQUAL(warning_of(asked("grant read on prefix 'redis#channel:/' to ann")), "");
-  CAF_CHECK(warning_of(asked("grant read on prefix 'redis#channel:/room/' to ann")).contains("%2F"));
-}
-
-CAF_TEST(a grant on a prefix without a slash gets a warning) {
-  CAF_CHECK(warning_of(asked("grant read on prefix team1 to ann")).contains("team10"));
-  for (const auto* line : {"grant read on prefix team1/ to ann", "grant read on key team1 to ann",
-                           "grant read on all keys to ann", "revoke read on prefix team1 from ann", "grant observe to ann"})
-    CAF_CHECK_EQUAL(warning_of(asked(line)), "");
+CAF_TEST(a grant that covers other keys than it seems to is refused) {
+  const auto refusal_of = [](const std::string& line) {
+    const auto parsed = parse_input(line);
+    const auto* wrong = std::get_if<kv::syntax_error>(&parsed);
+    return wrong != nullptr ? wrong->message : "";
+  };
+  CAF_CHECK(refusal_of("grant read on prefix 'redis#channel:/room/' to ann").contains("%2F"));
+  CAF_CHECK(refusal_of("grant read on prefix team1 to ann")
+                .ends_with("write team1/ for the keys below it, or 'team1' with the quotes"));
+  CAF_CHECK(refusal_of("grant read on prefix 'team1/*' to ann").contains("no wildcards"));
+  for (const std::string range : {"prefix team1/", "prefix 'team1'", "key team1", "all keys",
+                                  "prefix 'redis#channel:/socket.io'", "prefix 'redis#channel:/'"})
+    CAF_CHECK_EQUAL(refusal_of("grant read on " + range + " to ann"), "");
+  CAF_CHECK_EQUAL(refusal_of("revoke read on prefix team1 from ann"), "");
 }

@@ -73,7 +73,6 @@ CAF_TEST(changes) {
   CAF_CHECK_EQUAL(json_line(answered("revoke observe from ann", {"n3"})),
                   R"({"op":"revoke","status":"revoked","from":"ann","not_reached":["n3"],"elapsed_ms":12.0})"
                   "\n");
-  CAF_CHECK(has(json_line(answered("grant read on prefix a to ann")), R"("to":"ann","warning":")"));
 }
 
 CAF_TEST(a user who can still log in after a revocation of certificates is named) {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "caf/test/unit_test.hpp"
-#include "client/shell/newcomer.hpp"
+#include "client/shell/output/newcomer.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/output/overview_report.hpp"
 #include "core/routing/history_rules.hpp"
@@ -555,7 +555,7 @@ CAF_TEST(status shows the rules that matter and what they hold) {
   CAF_CHECK(!shows("history"));
   overview.history_usage = {{"", 10, 20}, {"redis1:", 100, 200, 0, 1000}, {"redis2:", 1, 2, 0, 2000, 3000}};
   rules.back() = {"redis9:", 2, 60'000, false};
-  CAF_CHECK(shows("history      redis0: to redis8:, redis10: to redis15: kept for 1h; since 1970-01-01 00:00:02 UTC; 101B live, 202B of history; "
+  CAF_CHECK(shows("history      redis0: to redis8:, redis10: to redis15: kept for 1h or less; since 1970-01-01 00:00:02 UTC; 101B live, 202B of history; "
                   "short disks took history at 1970-01-01 00:00:03 UTC\n"
                   "history      redis9: kept for 1m; at most 2 revisions of a key; no backups\n"
                   "history      other keys: 10B live, 20B of history\n"));
@@ -564,7 +564,7 @@ CAF_TEST(status shows the rules that matter and what they hold) {
   CAF_CHECK(shows("the history of redis9: is too short for the moments between backups"));
   json::value status;
   put_status(status, overview);
-  CAF_CHECK_EQUAL(status["history_rules"].back().dump(), R"({"prefix":"redis9:","max_age_ms":60000,"max_revisions":2,"backups":true})");
+  CAF_CHECK_EQUAL(status["history_rules"].back().dump(), R"({"prefix":"redis9:","max_age_ms":60000,"max_revisions":2,"backups":true,"or_less":false})");
   CAF_CHECK_EQUAL(status["history_usage"].back().dump(), R"({"prefix":"redis2:","live_bytes":1,"history_bytes":2,"disk_bytes":0,"since":2000,"given_up":3000})");
   CAF_CHECK(formatted(settings_answer{overview.history}).ends_with("redis9: 1m revisions 2\nleaders                auto\n5 settings 12ms\n"));
 }

@@ -30,13 +30,14 @@ std::string unwrapped(std::string_view text) {
 // An argument that the grammar takes where the table names one.
 std::string example_of(std::string_view argument) {
   if (argument == "KEY" || argument == "BUCKET" || argument == "PREFIX" || argument == "[PREFIX]") return "k";
+  if (argument == "[TIME]") return "1m";
   if (argument == "RATE") return "1/s";
   if (argument == "[RATE]") return "1MiB/s";
   if (argument == "[TOPIC]") return "get";
   if (argument == "COMMAND...") return "\"get k\"";
   if (argument == "[NAME=VALUE...]") return "n=1";
   if (argument == "VALUE") return "\"v\"";
-  if (argument == "NODE=HOST:PORT") return "n4=h:1";
+  if (argument == "NODE=HOST[:PORT]") return "n4=h:1";
   if (argument == "HOST:PORT") return "h:1";
   if (argument == "TIME" || argument == "TIME|forever|off" || argument == "MOMENT") return "1m";
   if (argument == "optimistic|pessimistic") return "optimistic";
@@ -141,7 +142,7 @@ CAF_TEST(completion goes by position) {
 
 CAF_TEST(the words of a rule of history are offered) {
   CAF_CHECK_EQUAL(offered("cluster set history a/ "), "forever off");
-  CAF_CHECK_EQUAL(offered("cluster set history a/ 1h "), "no revisions");
+  CAF_CHECK_EQUAL(offered("cluster set history a/ 1h "), "no or revisions");
 }
 
 CAF_TEST(everything in the table is understood) {
@@ -184,7 +185,7 @@ CAF_TEST(help tells of every command and option) {
   CAF_CHECK(get.find("get KEY [at REVISION]") != std::string::npos);
   CAF_CHECK(get.find("get by bucket BUCKET") != std::string::npos);
   CAF_CHECK(get.find("get by prefix") == std::string::npos);
-  CAF_CHECK(help_on("get by prefix").find("it takes a bucket") != std::string::npos);
+  CAF_CHECK(help_on("get by prefix").find("the same as get by bucket") != std::string::npos);
   CAF_CHECK_EQUAL(help_on("eset"), help_on("set"));
   CAF_CHECK_EQUAL(help_on("nonsense"), "");
   CAF_CHECK_EQUAL(help_on(""), "");
@@ -230,7 +231,7 @@ CAF_TEST(what a command takes is told from its arguments on) {
       {"set k v nx ", ""},
       {"get by ", ""},
       {"get by bucket ", "BUCKET [limit N] [after KEY] [before KEY] [reverse] [as of MOMENT]"},
-      {"cluster add ", "NODE=HOST:PORT"},
+      {"cluster add ", "NODE=HOST[:PORT]"},
       {"cluster set history-max-age ", "TIME"},
       {"relock db ", "TOKEN TIME"},
       {"observe ", "NAME [limit N] [for TIME]"},

@@ -121,7 +121,7 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster add", 12, "expected NODE=HOST[:PORT], found end of line");
   check_wrong("cluster add n4", 13, "expected NODE=HOST[:PORT], found n4");
   check_wrong("cluster add =h:1", 13, "expected NODE=HOST[:PORT], found =h:1");
-  check_wrong("cluster add n4=h", 13, "expected NODE=HOST[:PORT], found n4=h");
+  CAF_CHECK_EQUAL(asked("cluster add n4=h").address, "h:4870");
   check_wrong("cluster add n4=h:0", 13, "expected a port from 1 to 65535 in n4=h:0");
   check_wrong("cluster add n4=h:65536", 13, "expected a port from 1 to 65535 in n4=h:65536");
   check_wrong("cluster add n4=http://10.0.0.4:4870", 16, "http://10.0.0.4:4870 is not of the form HOST:PORT; leave out 'http://'");

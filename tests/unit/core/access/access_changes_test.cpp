@@ -347,15 +347,15 @@ CAF_TEST(users are shown without their verifiers) {
     for (const auto& u : shown.users) CAF_CHECK(u.login == (verifier{"", 15, "", ""}));
 }
 
-CAF_TEST(limits replace each other and are stored from level 6 on) {
+CAF_TEST(limits replace each other and are stored) {
   book b;
   CAF_CHECK_EQUAL(b.does(add_user{"shop"}), "");
   const auto unlimited = b.record;
   CAF_CHECK_EQUAL(b.does(set_limits{"shop", {500, 5 << 20}}), "");
   CAF_CHECK_EQUAL(text_of(find_user(b.record, "shop")->limits), "500/s 5MiB/s");
   CAF_CHECK_EQUAL(find_user(b.record, "shop")->lost_at_ms, 0u);
-  CAF_CHECK(*messages::decode<access_record>(messages::encode(b.record, 6)) == b.record);
-  CAF_CHECK(*messages::decode<access_record>(messages::encode(unlimited, 5)) == unlimited);
+  CAF_CHECK(*messages::decode<access_record>(messages::encode(b.record, 9)) == b.record);
+  CAF_CHECK(*messages::decode<access_record>(messages::encode(unlimited, 9)) == unlimited);
   CAF_CHECK_EQUAL(b.does(set_limits{"shop", {0, 1500}}), "");
   CAF_CHECK_EQUAL(text_of(find_user(b.record, "shop")->limits), "1500B/s");
   CAF_CHECK(has(b.does(set_limits{"admin", {1, 0}}), "admin can't be limited"));

@@ -175,6 +175,8 @@ const std::vector<row<access_command>> access_rows{
     {add_secret{"reader"}, "", everybody},
     {revoke_secret{"ann"}, "admin", "officer admin"},
     {revoke_secret{"reader"}, "", everybody},
+    {log_out{"ann"}, "admin", "officer admin"},
+    {log_out{"reader"}, "", everybody},
 };
 
 std::vector<std::pair<std::string, rights>> everyone() {

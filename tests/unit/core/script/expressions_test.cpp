@@ -62,7 +62,8 @@ CAF_TEST(comparisons) {
       {"[1 = 1, 1 == 2, 1 != 2, 1 <> 1, true == true, true != false, null == null, [] == null]",
        "[true, false, true, false, true, true, true, false]"},
       {"[1 < 1, 1 <= 1, 1 > 1, 1 >= 1, '9' < '10', 2 > 1.5]", "[false, true, false, true, true, true]"},
-      {"[9007199254740993 == 9007199254740992.0, 9007199254740993 > 9007199254740992.0, max_int() < 9223372036854775808.0]",
+      {"[9007199254740993 == 9007199254740992.0, 9007199254740993 > 9007199254740992.0, max_int() < "
+       "to_float('9223372036854775808')]",
        "[false, true, true]"},
       {"'a' == 1", "failed 2:5: a comparison with a number expects a number, not the string 'a'"},
       {"1 == true", "failed 2:3: a comparison with a number expects a number, not true"},
@@ -95,12 +96,12 @@ CAF_TEST(conversions) {
       {"'-9223372036854775809'..min_int()", "failed 2:23: .. expects a number that fits into 64 bits…"},
       {"to_int(1e19)", "failed 2:1: to_int expects a number that fits into 64 bits, not the float 1e+19"},
       {"[to_float(1), to_double('2.5'), to_float(''), to_float(true)]", "[1.0, 2.5, 0.0, 1.0]"},
-      {"[to_str(null), to_string(true), to_str(-5), to_str(2.0), to_str(100000.0), to_str(0.1), to_str(1e15), to_str(1e-7), "
+      {"[to_str(''), to_string(true), to_str(-5), to_str(2.0), to_str(100000.0), to_str(0.1), to_str(1e15), to_str(1e-7), "
        "to_str('x')]",
        "['', 'true', '-5', '2', '100000', '0.1', '1000000000000000', '1e-07', 'x']"},
       {"to_str([])", "failed 2:1: to_str expects a value that has a text…"},
-      {"[to_bool('TRUE'), to_boolean('1'), to_bool(0), to_bool(0.5), to_bool(true), to_bool('')]",
-       "[true, false, false, true, true, false]"},
+      {"[to_bool('TRUE'), to_boolean('1'), to_bool(0), to_bool(0.5), to_bool(true), to_bool('0')]",
+       "[true, true, false, true, true, false]"},
       {"to_bool(null)", "failed 2:1: to_bool expects a boolean, a number or a string, not null"},
       {R"(to_json([null, true, 1, 2.5, [], [['é"\\\n\x01']], '']))", R"('[null,true,1,2.5,[],[["é\"\\\n\u0001"]],""]')"},
       {"[to_json('a'), to_json(1)]", R"(['"a"', '1'])"},

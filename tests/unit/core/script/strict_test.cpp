@@ -60,6 +60,7 @@ CAF_TEST(a key that looks computed) {
   check_both("GET 'rate/@user'", "not found null (rate/@user r-1)",
              "invalid 2:11: the parameter '@user' is not replaced within quotes…");
   check_both("GET 'rate/{user}'", "not found null (rate/{user} r-1)", "invalid 2:11: the parameter '@user' is not…");
+  check_both("GET `rate/@user`", "not found null (rate/@user r-1)", "invalid 2:11: the parameter '@user' is not…");
   check_both("SET 'a'@user", "set null (a r1 written)", "invalid 2:8: the parameter is not joined to the key…");
   for (const std::string text : {"LET a = GET a LET a = a + 1 SET a a", "LET a = 11 SET 'a' a"})
     check_both(text, "set null (a r1 written)", "set null (a r1 written)");

@@ -139,8 +139,8 @@ CAF_TEST(the head keeps the identity and the settings of the cluster) {
   head.formed_at_ms = 1'777'636'800'000;
   head.restored_from = timestamp{7};
   head.users_version = 3;
-  head.lacks_users = true;
-  head.history = {0, 60'000};
+  head.lacks_users = head.is_secured = true;
+  head.history = {0, 60'000, {{"a/", 0, 5, true, true}}, true};
   head.leaders = routing::leader_choice::gather;
   head.logs = {{1, 2, 3, timestamp{4}}};
   const auto read = testing::read_whole(*testing::reader_of(testing::written(head, {})));

@@ -89,7 +89,7 @@ CAF_TEST(derived changes take effect together at the moment of their file) {
   chain.derive({key_with("a", "2", 1), key_with("c", "1", 0, 9500), key_with("d", "1", 0, 0, true), key_with("e", "1"),
                 key_with("f", "1")});
   CAF_CHECK_EQUAL(chain.derived, 5u);
-  CAF_CHECK_EQUAL(chain.text_at(1999), "a=1 b=1 c=1@9500 d=1 e=1 ");
+  CAF_CHECK_EQUAL(chain.text_at(1999), "a=1 b=1 c=1@9000 d=1 e=1 ");
   CAF_CHECK_EQUAL(chain.text_at(2000), "a=2 c=1@9500 d=1s e=1 f=1 ");
 }
 

@@ -16,18 +16,23 @@ using namespace kahuna::backup;
 
 namespace {
 
-// A stored version of a key, with the expiry of its last extension.
+// A stored version of a key.
 struct version {
   timestamp created{};
   bool is_deletion = false;
   std::int64_t revision = 0;
   std::string value{};
-  std::uint64_t expires_at_ms = 0;
-  std::vector<timestamp> extended{};
+  std::uint64_t first_expiry_ms = 0;
+  std::map<timestamp, std::uint64_t> extended{};
+
+  std::uint64_t expiry_at(timestamp moment) const {
+    const auto later = extended.upper_bound(moment);
+    return later == extended.begin() ? first_expiry_ms : std::prev(later)->second;
+  }
 };
 
 bool is_live(const version& v, timestamp at) {
-  return !v.is_deletion && (v.expires_at_ms == 0 || unix_ms(at) < v.expires_at_ms);
+  return !v.is_deletion && (v.expiry_at(at) == 0 || unix_ms(at) < v.expiry_at(at));
 }
 
 using history = std::map<std::string, std::vector<version>>;
@@ -43,7 +48,7 @@ std::vector<kv::listed_key> state_at(const history& all, timestamp moment) {
   std::vector<kv::listed_key> keys;
   for (const auto& [key, versions] : all)
     if (const auto* v = newest_by(versions, moment); v != nullptr && is_live(*v, moment))
-      keys.push_back({key, v->value, v->revision, v->expires_at_ms, v->created, false});
+      keys.push_back({key, v->value, v->revision, v->expiry_at(moment), v->created, false});
   return keys;
 }
 
@@ -61,16 +66,13 @@ std::vector<file_line> changes_between(const history& all, timestamp from, times
         continue;
       }
       add(v.created,
-          {.key = key, .value = v.value, .revision = v.revision, .expires_at_ms = v.expires_at_ms, .modified = v.created});
-      for (const auto at : v.extended)
-        add(at, {.what = key_event::extended,
-                 .key = key,
-                 .revision = v.revision,
-                 .expires_at_ms = v.expires_at_ms,
-                 .modified = at});
-      const auto expiry = timestamp_at(v.expires_at_ms);
+          {.key = key, .value = v.value, .revision = v.revision, .expires_at_ms = v.first_expiry_ms, .modified = v.created});
+      for (const auto [at, expiry_ms] : v.extended)
+        add(at, {.what = key_event::extended, .key = key, .revision = v.revision, .expires_at_ms = expiry_ms, .modified = at});
+      const auto last_ms = v.expiry_at(upto);
+      const auto expiry = timestamp_at(last_ms);
       const bool is_last = i + 1 == versions.size() || versions[i + 1].created > expiry;
-      if (v.expires_at_ms != 0 && is_last)
+      if (last_ms != 0 && is_last)
         add(expiry, {.what = key_event::deleted, .key = key, .revision = v.revision, .modified = expiry});
     }
   std::stable_sort(found.begin(), found.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
@@ -88,8 +90,7 @@ void do_something(history& all, timestamp now, prng& draw) {
   if (action == 0 && is_there) {
     versions.push_back({now, true, versions.back().revision});
   } else if (action <= 2 && is_there) {
-    versions.back().expires_at_ms = expiry;
-    versions.back().extended.push_back(now);
+    versions.back().extended[now] = expiry;
   } else {
     const auto revision = versions.empty() ? 0 : versions.back().revision + 1;
     versions.push_back({now, false, revision, std::to_string(draw.below(1'000)), expiry});
@@ -116,7 +117,6 @@ CAF_TEST(full backups and the changes after them give the state of every moment)
     history all;
     std::vector<archived_file> files;
     std::vector<std::string> texts;
-    std::vector<history> known;  // when each file was written
     timestamp last{};
     for (int step = 0; step < 60; ++step) {
       const auto now = timestamp_at(begin_ms + static_cast<std::uint64_t>(step) * 5) + draw.below(1 << 16);
@@ -134,7 +134,6 @@ CAF_TEST(full backups and the changes after them give the state of every moment)
       last = head.as_of;
       files.push_back({std::to_string(files.size()), head, 0});
       texts.push_back(kahuna::testing::written(head, lines));
-      known.push_back(all);
     }
     if (files.empty()) continue;
     const archive found(files);
@@ -148,8 +147,7 @@ CAF_TEST(full backups and the changes after them give the state of every moment)
         CAF_REQUIRE(reader->read_head().has_value());
         return reader;
       };
-      // Later expiries count as far as the files know them.
-      const auto expected = state_at(known[number_of(chain->back())], moment);
+      const auto expected = state_at(all, moment);
       for (const std::size_t bytes_max : {1u << 30, 600u, 1u}) {
         saved_state state(opener, chain->size(), moment, "", saved_keys::own, bytes_max);
         const auto keys = read_all(state);

@@ -1,4 +1,4 @@
-#include "cli/profile.hpp"
+#include "cli/setup/profile.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -16,9 +16,10 @@ std::filesystem::path profile_path(const std::function<const char*(const char*)>
   return {};
 }
 
-result<std::optional<profile>> read_profile(const std::filesystem::path& path) {
+result<std::optional<profile>> read_profile(const std::filesystem::path& path, bool must_exist) {
   // A home that this user may not enter, as after su, has no profile for it.
-  if (std::error_code unseen; !std::filesystem::exists(path, unseen)) return std::optional<profile>();
+  if (std::error_code unseen; path.empty() || (!must_exist && !std::filesystem::exists(path, unseen)))
+    return std::optional<profile>();
   const auto text = security::read_text_file(path);
   if (!text) return text.error();
   try {

@@ -1,4 +1,4 @@
-#include "cli/invitations.hpp"
+#include "cli/setup/invitations.hpp"
 
 #include <unistd.h>
 
@@ -9,7 +9,7 @@
 #include <span>
 #include <utility>
 
-#include "cli/profile.hpp"
+#include "cli/setup/profile.hpp"
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/routing/addressing.hpp"
@@ -78,7 +78,7 @@ result<std::string> write_invitation(const std::string& certs, const shell::newc
 }  // namespace
 
 result<std::string> create_cluster(const std::vector<std::string>& words, const std::filesystem::path& profile_file,
-                                   const std::filesystem::path& folder) {
+                                   bool is_profile_named, const std::filesystem::path& folder) {
   const auto also = std::ranges::find(words, "also");
   const auto founders = read_founders({words.begin(), also});
   if (!founders) return founders.error();
@@ -124,6 +124,9 @@ result<std::string> create_cluster(const std::vector<std::string>& words, const 
     return text + "Then check the cluster:\nkahuna-cli -c " + shell::shell_quoted(shell::joined(saved.endpoints, ",")) +
            " --certs " + shell::shell_quoted(saved.certs) + " status\n";
   if (auto unsaved = write_profile(profile_file, saved)) return std::move(*unsaved);
+  if (is_profile_named)
+    return text + "Then check the cluster:\nKAHUNA_PROFILE=" + shell::shell_quoted(profile_file.string()) +
+           " kahuna-cli status\n";
   return text + "Then check the cluster, which " + profile_file.string() + " now names as the default:\nkahuna-cli status\n";
 }
 

@@ -22,7 +22,7 @@ struct profile {
 std::filesystem::path profile_path(const std::function<const char*(const char*)>& environment);
 
 // Returns nullopt if there is no such file. Error: invalid_argument.
-result<std::optional<profile>> read_profile(const std::filesystem::path& path);
+result<std::optional<profile>> read_profile(const std::filesystem::path& path, bool must_exist = false);
 std::optional<error> write_profile(const std::filesystem::path& path, const profile& saved);
 
 }  // namespace kahuna::cli

@@ -1,4 +1,4 @@
-#include "client/shell/newcomer.hpp"
+#include "client/shell/output/newcomer.hpp"
 
 #include <algorithm>
 #include <filesystem>

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/shell/newcomer.hpp"
+#include "client/shell/output/newcomer.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::cli {
@@ -14,7 +14,7 @@ namespace kahuna::cli {
 // `words`: those after `cluster create`. The certificates and the invitations go into `folder`. Returns the text to print.
 // Error: invalid_argument, in one line.
 result<std::string> create_cluster(const std::vector<std::string>& words, const std::filesystem::path& profile_file,
-                                   const std::filesystem::path& folder = {});
+                                   bool is_profile_named, const std::filesystem::path& folder = {});
 
 // Returns the folder of all certificates, if the authority is beside this one and can sign.
 std::optional<std::string> authority_beside(const std::string& certs);
