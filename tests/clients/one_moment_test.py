@@ -67,7 +67,8 @@ def readers_of(nodes, db):
         "HTTP": lambda: [item["value"] for item in http("/v1/keys?prefix=redis0:bank")],
         "Python's list": lambda: [entry.text for entry in db.list(prefix="redis0:bank")],
         "Python's get_many": lambda: [entry.text for entry in db.get_many(ACCOUNTS)],
-        "JavaScript": lambda: json.loads(subprocess.check_output(["node", "--input-type=module", "-e", LIST_IN_JAVASCRIPT, nodes.addresses[0]])),
+        "JavaScript": lambda: json.loads(subprocess.check_output(
+            ["node", "--input-type=module", "-e", LIST_IN_JAVASCRIPT, nodes.addresses[0]])),
         "a script's scan": lambda: db.script("SCAN BY PREFIX 'redis0:bank'"),
         "the original's get": lambda: original("/v1/kv/try-get-many", {"items": [{"key": key, "durability": 1} for key in ACCOUNTS]}),
         "the original's scan": lambda: original("/v1/kv/scan-all-by-prefix", {"prefixKey": "redis0:bank", "durability": 1}),

@@ -45,8 +45,9 @@ class OpenCluster(WithShell):
     def test_a_refusal_has_its_exit_status(self):
         revision = self.ask("set", "status/a", "1")["modified"]
         self.cli("lock", "status/lock", "ex", "1h")
-        for refused in ("set status/a 2 nx", "set status/a 2 cmprev 7", "delete status/a cmp 7", "add status/a 1 max 1", "extend status/none 1h",
-                        "lock status/lock ex 1h", "unlock status/lock 7", "atomic 'set status/a 2 nx'", "eval 'THROW 1'"):
+        for refused in ("set status/a 2 nx", "set status/a 2 cmprev 7", "delete status/a cmp 7", "add status/a 1 max 1",
+                        "extend status/none 1h", "lock status/lock ex 1h", "unlock status/lock 7",
+                        "atomic 'set status/a 2 nx'", "eval 'THROW 1'"):
             self.cli(refused, status=4)
             self.cli(given=f"{refused}\nget status/a\n", status=4)
         for answered in "get status/none", "exists status/none", "delete status/none", "holders status/none":
@@ -87,8 +88,8 @@ class OpenCluster(WithShell):
 
     def test_piped_commands_get_the_answers_of_single_ones(self):
         dice = random.Random(1)
-        forms = ["set {} 5"] * 6 + ["get {}", "exists {}", "set {} 7 nx", "set {} text xx", "delete {}", "delete {} cmp 7", "add {} 1 max 6",
-                                    "extend {} 1h", "set {} 1 cmprev 1", "eset {} 1 nx", "eget {}", "edelete {}"]
+        forms = ["set {} 5"] * 6 + ["get {}", "exists {}", "set {} 7 nx", "set {} text xx", "delete {}", "delete {} cmp 7",
+                                    "add {} 1 max 6", "extend {} 1h", "set {} 1 cmprev 1", "eset {} 1 nx", "eget {}", "edelete {}"]
         commands = "".join(dice.choice(forms).format(f"WAY{dice.randrange(4)}/{dice.randrange(12)}") + "\n" for _ in range(1000))
 
         def answers(way, *options):

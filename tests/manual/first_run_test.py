@@ -22,7 +22,8 @@ def make_machines() -> None:
     for number, host in enumerate(HOSTS):
         bash(f"mkdir -p {host}/etc {host}/var/lib {host}/var/log; cp /etc/ld.so.cache {host}/etc")
         mounts = f"mount --bind {host}/etc /etc && mount --bind {host}/var /var && mount -t tmpfs run /run"
-        keeper = Background(host, f"unshare --net --mount sh -c '{mounts} && echo booted && exec sleep infinity'").says("booted").process.pid
+        booting = Background(host, f"unshare --net --mount sh -c '{mounts} && echo booted && exec sleep infinity'")
+        keeper = booting.says("booted").process.pid
         Path(host, "pid").write_text(str(keeper))
         bash(f"""ip link add name m{number} up master machines type veth peer name eth0 netns {keeper}
                  nsenter -t {keeper} -n sh -ec 'ip link set lo up; ip address add {host}/24 dev eth0; ip link set eth0 up'""")

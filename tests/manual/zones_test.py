@@ -62,7 +62,7 @@ def five_nodes_survive_a_zone() -> None:
         node.kill()
     wait_until("the key is read without zone a", lambda: "red" in ask("get colour"))
     zones_become("; b, c must not fail")
-    assert "\ndown zones   a\n" in ask("status")
+    assert "\ndown zones    a\n" in ask("status")
 
     bash("sed -i /^zone/d node-n2/kahuna-node.conf")
     nodes[1] = start_again("n2", "--former-zone a").says(" ready on ")

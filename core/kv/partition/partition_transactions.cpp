@@ -98,6 +98,12 @@ result<operation_response> partition_core::answer_as_of(const operation& op, tim
     if (!page) return page.error();
     return operation_response(std::move(page->response));
   }
+  if (const auto* exists = std::get_if<exists_request>(&op)) {
+    // Most keys have not changed since the moment, and their values need not be read.
+    const auto present = context_.store.latest_within(exists->key, 0);
+    if (present && (!present->newest || present->newest->modified <= moment))
+      return operation_response(kv::evaluate(*exists, present->newest, unix_ms(moment)));
+  }
   const auto current = context_.store.latest_by(prefix_of_keys(op), moment);
   if (!current) return current.error();
   if (const auto* get = std::get_if<get_request>(&op)) return operation_response(kv::evaluate(*get, *current, unix_ms(moment)));

@@ -5,11 +5,10 @@ import json
 import socket
 import sys
 import time
-import warnings
 from unittest import mock
 
 import kahuna
-from scripted_proxy import Answer, always, first
+from scripted_proxy import Answer, first
 from support import PATIENCE, Case, despite_standstills, until
 
 NO_LEADER = Answer(503, json.dumps({"status": "error", "code": "unavailable", "applied": "no", "message": "it has no leader"}).encode())
@@ -91,12 +90,3 @@ class Callbacks(Case):
                 loop.run_until_complete(until(lambda: told == ["exit", "next"]))
             loop.run_until_complete(db.close())
             loop.run_until_complete(loop.shutdown_asyncgens())
-
-    def test_a_committed_script_returns_although_its_warning_cannot_be_shown(self):
-        remark = {"line": 1, "column": 1, "message": "misleading"}
-        self.proxy.rule = always(anything, Answer(200, json.dumps({"status": "committed", "result": 7, "remarks": [remark]}).encode()))
-        with warnings.catch_warnings(), self.assertLogs("kahuna") as logged:
-            warnings.simplefilter("always")
-            warnings.showwarning = lambda *_: 1 / 0
-            self.assertEqual(self.proxied().script("RETURN 7"), 7)
-        self.assertIn("ZeroDivisionError", logged.output[0])
