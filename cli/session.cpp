@@ -120,7 +120,6 @@ void session::run_request(const request& asked, std::size_t number) {
   const bool is_echo = refused && transaction_.has_ended_by_no();
   if (!refused) refused = refuse_deletion(asked);
   const auto* order = std::get_if<access_order>(&asked);
-  if (!refused && is_watch(asked)) remark_before_watch(asked);
   const bool is_shown_again = watch_ && style_.is_for_terminal && style_.format == output_format::console && is_refreshed(asked);
   auto given = refused ? to_answer(asked, std::move(*refused), std::chrono::steady_clock::now())
                      : order != nullptr && order->login != new_login::none ? run_with_login(*order)
@@ -404,16 +403,6 @@ void session::remark_keys_below(const request& asked, const answer& a) {
   if (count > shown)
     *asides_ << "-- get by prefix lists the keys of one bucket, as get by bucket does; " << keys_that_start(count, list->prefix_or_bucket)
              << ", which scan by prefix lists and delete by prefix deletes" << std::endl;
-}
-
-// It would wait for ever.
-void session::remark_before_watch(const request& asked) {
-  const auto& statement = std::get<kv::statement>(asked);
-  const auto& watch = std::get<kv::watch_command>(statement.what);
-  if (asides_ == nullptr || !transaction_.is_none() || watch.kind != kv::watched_kind::key || !watch.name.ends_with('/')) return;
-  if (const auto count = count_below(watch.name, watch.space); count != 0)
-    *asides_ << "-- this watches a single key of that name; " << keys_that_start(count, watch.name) << ": watch by prefix reports their changes"
-             << std::endl;
 }
 
 result<std::string> read_all(std::istream& input, std::size_t bytes_max) {

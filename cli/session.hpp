@@ -124,7 +124,6 @@ class session {
   void judge(const answer& a);
   void flush(const answer& a);
   void remark_keys_below(const request& asked, const answer& a);
-  void remark_before_watch(const request& asked);
   std::size_t count_below(const std::string& prefix, kv::durability space);
 
   runner run_;

@@ -97,9 +97,9 @@ void key_line_reader::judge_mark(const export_mark& mark) {
 }
 
 void key_line_reader::judge_end() {
-  if (filled_lines_ == 1 && !order_.reading.format)
-    if (auto remark = formats::remark_on_only_line(last_key_line_, order_.reading)) remarks_.push_back(std::move(*remark));
   if (order_.is_anyway) return;
+  if (filled_lines_ == 1 && !order_.reading.format && !why_incomplete_)
+    why_incomplete_ = formats::doubt_about_only_line(last_key_line_, order_.reading);
   if (filled_lines_ == 0)
     why_incomplete_ = "the input is empty; if it is meant to be, add: anyway";
   else if (order_.from_line > number_)
@@ -128,7 +128,7 @@ std::optional<std::expected<key_line, line_mistake>> key_line_reader::begin_whol
       wrong = std::move(read.error());
     } else {
       whole_ = std::move(*read);
-      wrong = check_names();
+      wrong = whole_->doubt && !order_.is_anyway ? whole_->doubt : check_names();
     }
   }
   if (wrong) {

@@ -61,8 +61,7 @@ class key_line_reader {
   bool is_whole_file() const { return whole_.has_value(); }
   bool is_refused() const { return refused_line_.has_value(); }  // the mistake concerns the whole file, and no key was returned
 
-  // Those on JSON lines are known only at the end.
-  std::vector<std::string> take_remarks() { return std::exchange(whole_ ? whole_->remarks : remarks_, {}); }
+  std::vector<std::string> take_remarks() { return whole_ ? std::exchange(whole_->remarks, {}) : std::vector<std::string>(); }
 
   // Says why the input may be incomplete, once next() has come to its end. The order may accept that.
   const std::optional<std::string>& why_incomplete() const { return why_incomplete_; }
@@ -90,7 +89,6 @@ class key_line_reader {
   std::string last_key_line_;
   std::uint64_t filled_lines_ = 0;
   std::uint64_t marked_lines_ = 0;  // those up to the last closing mark
-  std::vector<std::string> remarks_;
   std::optional<std::string> why_incomplete_;
   std::uint64_t number_ = 0;
   std::uint64_t bytes_read_ = 0;

@@ -128,7 +128,7 @@ json::value fields_of(const file_head& head) {
   if (head.restored_from != timestamp{}) line["restored_from"] = std::to_string(head.restored_from.value);
   if (head.users_version != 0) line["users_version"] = head.users_version;
   if (head.lacks_users) line["lacks_users"] = true;
-  if (head.is_secured) line["secured"] = true;
+  if (head.is_secured || head.lacks_users || head.users_version != 0) line["secured"] = head.is_secured;
   if (head.history.may_give_way) line["history_or_less"] = *head.history.may_give_way;
   if (head.history.age_ms_max) line["history_max_age_ms"] = *head.history.age_ms_max;
   if (head.history.revisions_max) line["history_max_revisions"] = *head.history.revisions_max;
@@ -186,7 +186,8 @@ result<file_head> head_of(std::string_view text) {
   head.is_read_only = is_true(*fields, "read_only");
   head.lacks_users = is_true(*fields, "lacks_users");
   // Before format level 10, only the users tell that a cluster was secured.
-  head.is_secured = is_true(*fields, "secured") || head.lacks_users || head.users_version != 0;
+  head.is_secured =
+      fields->find("secured") != nullptr ? is_true(*fields, "secured") : head.lacks_users || head.users_version != 0;
   if (fields->find("history_or_less") != nullptr) head.history.may_give_way = is_true(*fields, "history_or_less");
   const auto* leaders = std::find(leader_words.begin(), leader_words.end(), text_or_empty(*fields, "leaders"));
   if (leaders != leader_words.end()) head.leaders = static_cast<routing::leader_choice>(leaders - leader_words.begin());

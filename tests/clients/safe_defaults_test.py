@@ -67,6 +67,12 @@ class OpenCluster(WithShell):
             self.assertIn("add: anyway", self.cli("import", given=part, status=1))
             self.cli("import", "-", "anyway", given=part)
 
+    def test_a_quote_that_may_be_left_open_needs_consent(self):
+        for file in 'A="one\nB=two"\n', 'key,value\nA,"one\nB,two"\n':
+            self.assertIn("add: anyway", self.cli("import", "-", "under", "quoted/", given=file, status=1))
+            self.assertEqual(self.ask("count", "quoted/")["count"], 0)
+            self.assertIn("two", self.cli("import", "-", "anyway", "preview", given=file))
+
     def test_a_revocation_that_finds_nothing_fails(self):
         self.cli(given="user add shop\nrole add support\ngrant role support to shop\ngrant write on prefix services/ to shop\n")
         for command in ("revoke write on prefix services/ from shop", "revoke role support from shop", "role remove support",
@@ -238,6 +244,10 @@ class SecuredCluster(WithShell):
         self.assertEqual(self.ask("count")["count"], 0)
         self.cli("restore", file, "without", "waiting", "insecure")
         self.assertEqual(self.ask("get", "private/key")["value"], "value")
+        # An open cluster's own backup needs no consent, although it has users.
+        self.cli("user", "add", "unused")
+        self.cli("backup", self.folder / "open.zst")
+        self.cli("restore", self.folder / "open.zst", "key", "private/key", "yes")
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ async def main() -> None:
     balancer.host = "10.0.1.2"
     await programs.go_on()
     assert follower.process.wait(PATIENCE_SECONDS) == 0 and "certificates of admin is left out" in follower.said
-    await shell.run("kahuna-cli status", "has moved to 10.0.1.1:4870")
+    await shell.run("kahuna-cli status || [ $? = 4 ]", "has moved to 10.0.1.1:4870")
 
     for node in first:
         node.kill()

@@ -85,7 +85,8 @@ class Recording(unittest.TestCase):
     def restore(self, *sources):
         """Restores into a new cluster, which must then have the keys and users of the recording."""
         address = self.resources.enter_context(new_cluster(self.programs))
-        self.succeed(self.programs / "kahuna-cli", "-c", address, "--timeout", "60s", "restore", *sources, "without", "waiting")
+        self.succeed(self.programs / "kahuna-cli", "-c", address, "--timeout", "60s", "restore", *sources, "without", "waiting",
+                     "insecure")
         self.connect([address])
         found = [item for command in self.facts["answers"] if command.startswith("scan") for item in self.shell.ask(command)["items"]]
         self.assertEqual({item["key"]: (item["value"], item["revision"], item.get("expires")) for item in found},

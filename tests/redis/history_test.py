@@ -92,7 +92,7 @@ class Rules(unittest.TestCase):
             self.assertEqual(client.ask_all([["SELECT", 15], ["SET", "k", "v" * 1000]]), [OK, OK])
         self.do("cluster set history config/ revisions 5 no backups")
         status = wait_for("the bytes under a rule", lambda: " live, " in (text := self.said("status")) and text, REMOVAL_SECONDS)
-        self.assertRegex(status, r"history +redis0: to redis15: kept for 1h; \S+ live")
+        self.assertRegex(status, r"history +redis0: to redis15: kept for 1h or less; \S+ live")
         self.assertRegex(status, "history +config/ kept for ever; at most 5 revisions of a key; no backups")
         self.assertIn("healthy", status)
         node = self.cluster.nodes[0]
@@ -124,8 +124,8 @@ class Rules(unittest.TestCase):
             self.assertEqual(client.ask("SCAN", cursor), [b"0", [b"cookie29"]])
 
     def test_a_rule_that_longer_ones_override_draws_a_note(self) -> None:
-        self.assertIn("a longer prefix (redis0: 1h)", self.said("-e", "cluster set history redis0 10m no backups"))
-        self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h)", self.cluster.ask("cluster", "set", "history", "r", "7d")["note"])
+        self.assertIn("a longer prefix (redis0: 1h or less)", self.said("-e", "cluster set history redis0 10m no backups"))
+        self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h or less)", self.cluster.ask("cluster", "set", "history", "r", "7d")["note"])
         for command in ("cluster set history redis1 1h", "cluster set history redis2: 10m", "cluster set history r off"):
             self.assertNotIn("longer prefix", self.said("-e", command))
 
@@ -146,9 +146,10 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.saved(), {key: value for key, (value, _) in keys_of(self.cluster).items()})
         self.assertEqual(self.saved("as", "of", moment), {"config/x": "two", "m": "1", "redis0:changed": "1", "redis0:deleted": "1",
                                                           "redis0:extended": "1", "redis0;": "edge"})
-        preview = self.said("restore", self.folder, "by", "prefix", "", "as", "of", moment)
+        preview = self.said("restore", self.folder, "by", "prefix", "", "as", "of", moment, "preview")
         self.assertIn("under m, redis0: are as of the previous backup", preview)
-        self.assertNotIn("previous backup", self.said("restore", self.folder, "by", "prefix", "config/", "as", "of", moment))
+        preview = self.said("restore", self.folder, "by", "prefix", "config/", "as", "of", moment, "preview")
+        self.assertNotIn("previous backup", preview)
         self.assertIn("under m, redis0: only as of the previous backup", self.said("backup", "verify", self.folder))
         self.said("cluster", "promote", cluster=standby)
         self.assertEqual(keys_of(standby), keys_of(self.cluster))

@@ -72,9 +72,9 @@ class csv_reader {
              std::cmp_greater_equal(std::ranges::count(field.text, heading_.separator) + 1, width_);
     };
     if (std::ranges::any_of(row.fields, may_hold_rows))
-      found_.remark("open quote", row.line,
-                    "a field in quotes includes later lines that look like rows; if they are, close the quote in the line "
-                    "where it begins");
+      found_.doubt(row.line,
+                   "a field in quotes includes later lines that look like rows; if they are, close the quote in the line "
+                   "where it begins");
   }
 
   void read_title(const csv_row& row) {

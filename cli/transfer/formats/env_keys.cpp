@@ -160,9 +160,9 @@ class env_reader {
     if (at_ == text_.size()) throw mistake_at(text_, opening, std::string(unclosed_quote));
     // Also for a variable that is left out, because it would take the others with it.
     if (has_assignment_line(text_.substr(opening, at_ - opening)))
-      found_.remark("open quote", first_line,
-                    "the value in quotes includes later lines that look like variables; if they are, close the quote in the "
-                    "line where it begins");
+      found_.doubt(first_line,
+                   "the value in quotes includes later lines that look like variables; if they are, close the quote in the "
+                   "line where it begins");
     ++at_;
     if (const auto rest = stripped(rest_of_line()); !rest.empty() && !rest.starts_with('#'))
       throw mistake_at(text_, opening,

@@ -69,10 +69,11 @@ bool begins_json_lines(std::string_view line) {
   return (fields->find("key") != nullptr || fields->find("key_base64") != nullptr) && !is_of_etcd(*fields);
 }
 
-std::optional<std::string> remark_on_only_line(std::string_view line, const reading_options& options) {
+std::optional<std::string> doubt_about_only_line(std::string_view line, const reading_options& options) {
   const auto found = read_key_line(line, options.left_out).value_or(std::nullopt);
   if (!found || found->mark || found->unknown.empty()) return std::nullopt;
-  return "the file is read as one JSON line, which gives one key; to make a key of each field instead, add: format json";
+  return "the file was read as one JSON line, which gives one key; if that is meant, add: format jsonl, and to make a key of "
+         "each field, add: format json";
 }
 
 bool is_unfinished_export(std::string_view last_line, const reading_options& options) {

@@ -12,8 +12,8 @@ namespace kahuna::cli::formats {
 // Whether a file is meant as JSON lines, judged by its first line that is not blank.
 bool begins_json_lines(std::string_view line);
 
-// Returns a remark on a file whose only line was taken for a JSON line, or nothing.
-std::optional<std::string> remark_on_only_line(std::string_view line, const reading_options& options);
+// Returns why a file whose only line was taken for a JSON line may be meant otherwise, or nothing.
+std::optional<std::string> doubt_about_only_line(std::string_view line, const reading_options& options);
 
 // Whether the last line with a key is one of an export, and lacks the mark with which an export ends.
 bool is_unfinished_export(std::string_view last_line, const reading_options& options);

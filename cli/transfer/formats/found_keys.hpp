@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -38,8 +39,14 @@ class found_keys {
   // Adds a line to those that the remark of this kind names: "lines 1, 4: TEXT". Lines must come in ascending order.
   void remark(std::string_view kind, std::uint64_t line, std::string_view text);
 
+  // Notes a line that was probably meant otherwise. The file is then imported only with consent.
+  void doubt(std::uint64_t line, std::string text) {
+    if (!first_doubt) first_doubt = {line, std::move(text) + ", and if not, add: anyway"};
+  }
+
   std::vector<key_line> keys;
   std::vector<std::string> remarks;
+  std::optional<file_mistake> first_doubt;
 
  private:
   struct origin {

@@ -97,7 +97,7 @@ std::expected<whole_file, file_mistake> read_whole_file(std::string text, std::s
     } else {
       format = read_any_json(text, options, found);
     }
-    return whole_file{format, std::move(found.keys), std::move(found.remarks)};
+    return whole_file{format, std::move(found.keys), std::move(found.remarks), std::move(found.first_doubt)};
   } catch (const file_mistake& wrong) {
     return std::unexpected(wrong);
   }

@@ -14,7 +14,8 @@ namespace kahuna::cli::formats {
 struct whole_file {
   file_format format = file_format::json;
   std::vector<key_line> keys{};
-  std::vector<std::string> remarks{};  // for standard error
+  std::vector<std::string> remarks{};   // for standard error
+  std::optional<file_mistake> doubt{};  // refuses the file, unless the order accepts it
 };
 
 // `text` is the file after text_buffer has removed a byte-order mark and decoded UTF-16. `path` helps to recognize the format,

@@ -36,7 +36,7 @@ command_row import_row() {
        {"from", "N", "continue an interrupted import at this line or key"},
        {"exact", "", "also delete the keys that the file does not have; the file must be a complete export"},
        {"yes", "", "with exact, do not ask for confirmation"},
-       {"anyway", "", "accept an empty input, or only some of the lines of an export"}},
+       {"anyway", "", "accept an empty input, only some lines of an export, or a quote that may be left open"}},
       "To read standard input, write - for FILE. To copy a running Redis, write: import from redis://HOST:PORT/DATABASE, "
       "followed as needed by preview, prefix PREFIX, into DATABASE and without unsupported. To copy a running etcd for its own "
       "clients, write: etcd import from URL. Both take cacert FILE, cert FILE, key FILE, user NAME and anyway.",

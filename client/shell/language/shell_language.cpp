@@ -136,6 +136,7 @@ class line_parser {
       is_bare_value_ = argument.label == "VALUE" && in_.here().kind == token_kind::word;
       note_option_as_text(argument.label);
       if (row_->takes_more_keys() && !check_first_key()) return false;
+      if (row_->name.ends_with("watch") && !check_watched_key()) return false;
       if (!argument.take(in_, draft_)) return false;
     }
     return !row_->takes_more_keys() || take_more_keys();
@@ -149,6 +150,13 @@ class line_parser {
     if (!lacks_by || in_.author() != line_author::person) return true;
     const auto word = to_lower(in_.here().text);
     return in_.fail(in_.here().column, "for the keys of a " + word + ", write by " + word + "; for a key of that name, write '" + word + "' with the quotes");
+  }
+
+  // `watch services/` would wait for ever.
+  bool check_watched_key() {
+    const auto& word = in_.here();
+    if (word.kind != token_kind::word || !word.text.ends_with('/') || in_.author() != line_author::person) return true;
+    return in_.fail(word.column, "for the keys below it, write by prefix " + shown(word.text) + "; for a key of that name, write '" + shown(word.text) + "' with the quotes");
   }
 
   // `set k $VALUE nx` with an empty variable is `set k nx`, which would store the word.

@@ -65,7 +65,7 @@ REQUESTS = {
     "POST /v1/command": [("", text) for text in COMMANDS],
 }
 # A node answers these without a quorum.
-LOCAL_PATHS = {"POST /v1/sessions", "POST /v1/login", "GET /health", "GET /ready", "GET /metrics"}
+LOCAL_PATHS = {"POST /v1/sessions", "POST /v1/login", "POST /v1/logout", "GET /health", "GET /ready", "GET /metrics"}
 LOCAL_PATHS |= {f"GET /v1/{name}" for name in ("status", "nodes", "cluster", "openapi.json")}
 
 

@@ -80,7 +80,8 @@ class tree_maker {
       case 0:
         return integer(dice_.chance(1, 2) ? near : -near);
       case 1:
-        return constant(static_cast<double>(near));
+        // A longer literal would be refused.
+        return near <= std::int64_t{1} << 53 ? constant(static_cast<double>(near)) : call("to_float", {integer(near)});
       case 2:
         return {form::parameter, "", {}, std::to_string(near)};
       default:

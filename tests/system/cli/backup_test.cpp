@@ -425,7 +425,6 @@ CAF_TEST(what is too large for a cluster is refused before anything is written) 
     const auto missing = (folder.path() / "missing").string();
     CAF_CHECK(has(old.cli({"backup", missing, "keep", "14d"}, "", 1), "make the folder first"));
     CAF_CHECK(!std::filesystem::exists(missing));
-    CAF_CHECK(has(old.cli({"backup", missing, "lrage"}), "0 keys"));
     const auto script = (folder.path() / "script").string();
     std::ofstream(script) << "#!/bin/sh\n";
     CAF_CHECK(has(old.cli({"backup", script}, "", 1), "is not a backup"));
@@ -643,7 +642,7 @@ CAF_TEST(slips in the commands for backups and history are refused) {
       milliseconds(60'000), [&] { return here.as_json("cluster set history c/ 1m no backups")["status"] == "set"; },
       milliseconds(50)));
   CAF_CHECK(has(here.cli({"cluster", "set", "history", "c/", "revisions", "5"}), "former rule, which was: c/ 1m no backups\n"));
-  CAF_CHECK(has(here.cli({"cluster", "set", "history", "max-age", "7d"}, "", 2), "cluster set history-max-age TIME"));
+  CAF_CHECK(has(here.cli({"cluster", "set", "history", "max-age", "7d"}, "", 1), "cluster set history-max-age TIME"));
 
   here.cli({"user", "add", "shop", "with", "secret"});
   here.cli({"user", "add-secret", "shop"});

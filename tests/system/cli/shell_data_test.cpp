@@ -145,7 +145,7 @@ CAF_TEST(raw output has exactly the bytes of a value) {
   const auto full = cli({"add", "visits", "1", "max", "3", "--raw"});
   CAF_CHECK_EQUAL(full.output, "");
   CAF_CHECK_EQUAL(full.error, "kahuna-cli: visits stays 3, since the sum would be too high\n");
-  CAF_CHECK_EQUAL(full.status, 1);
+  CAF_CHECK_EQUAL(full.status, 4);
   const auto token = cli({"lock", "once", "ex", "1m", "--raw"}).output;
   const auto busy = cli({"--check", "lock", "once", "ex", "1m", "--raw"});
   CAF_CHECK_EQUAL(busy.output, "");
@@ -167,8 +167,7 @@ CAF_TEST(a hint counts the keys that only start with the given name) {
             std::string::npos);
   CAF_CHECK_EQUAL(cli({"get", "by", "bucket", "app/web"}).error, "");
   CAF_CHECK(cli({"get", "app/"}).error.contains("3 keys start with app/: scan by prefix lists them\n"));
-  CAF_CHECK(cli({"watch", "app/web/", "for", "10ms"})
-                .error.contains("2 keys start with app/web/: watch by prefix reports their changes\n"));
+  CAF_CHECK(cli({"watch", "app/web/", "for", "10ms"}).error.contains("for the keys below it, write by prefix app/web/"));
 }
 
 // Values may have two lines and any text. Answers name their requests.
@@ -386,14 +385,11 @@ CAF_TEST(an import keeps numbers and expiries and says what it leaves out) {
       "write \"\"\nkahuna-cli: 2 keys imported\n");
 }
 
-CAF_TEST(probable mistakes in scripts get a warning) {
-  const auto lost = cli({"set", "leader", "nx", "ex", "30s"});
-  CAF_CHECK(lost.output.starts_with("r0 set "));
-  CAF_CHECK_EQUAL(lost.error, "-- nx is taken for the VALUE, not for an option; a variable that may be empty needs quotes\n");
-  const auto held = cli({"lock", "shared", "--", "true"});
-  CAF_CHECK_EQUAL(held.status, 0);
-  CAF_CHECK_EQUAL(held.error,
-                  "kahuna-cli: shared is taken for the NAME, not for an option; a variable that may be empty needs quotes\n");
+CAF_TEST(probable mistakes in scripts are refused) {
+  for (const auto& refused : {cli({"set", "leader", "nx", "ex", "30s"}), cli({"lock", "shared", "--", "true"})}) {
+    CAF_CHECK_EQUAL(refused.status, 2);
+    CAF_CHECK(refused.error.contains(" may be the option or the "));
+  }
   const auto misspelt = run({"/usr/bin/env", "KAHUNA_CHEK=1", cli_program(), "-c", nodes.endpoint(1), "exists", "nothing"});
   CAF_CHECK_EQUAL(misspelt.status, 2);
   CAF_CHECK_EQUAL(misspelt.error,

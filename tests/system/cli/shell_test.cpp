@@ -393,7 +393,7 @@ CAF_TEST(mistakes are told and nothing is done) {
   CAF_CHECK(untouched.output.starts_with("r-1 not found "));
 }
 
-CAF_TEST(a no has an exit status of its own where that is wanted) {
+CAF_TEST(a refusal has an exit status of its own and so has any no with check) {
   start();
   CAF_CHECK_EQUAL(run_cli({}, "set k v\nset n 5\nlock taken ex 1h\n").status, 0);
   const std::vector<std::pair<std::string, int>> table{
@@ -405,8 +405,8 @@ CAF_TEST(a no has an exit status of its own where that is wanted) {
   };
   for (const auto& [command, status] : table) {
     CAF_CHECK_EQUAL(command + " " + std::to_string(run_cli({"--check", command}).status), command + " " + std::to_string(status));
-    // As it was released.
-    const int plain = status == 4 ? 0 : status;
+    const bool only_finds_nothing = command.ends_with(" gone") || command == "holders free";
+    const int plain = only_finds_nothing ? 0 : status;
     CAF_CHECK_EQUAL(command + " " + std::to_string(run_cli({command}).status), command + " " + std::to_string(plain));
   }
   // An error counts more than a no.
@@ -435,7 +435,7 @@ CAF_TEST(what could only do harm is refused) {
   }
   const auto brief = run_cli({"cluster", "set", "history-max-age", "7"});
   CAF_CHECK_EQUAL(brief.status, 1);
-  CAF_CHECK(brief.output.find("for days write 7d") != std::string::npos);
+  CAF_CHECK(brief.output.find("write 7d") != std::string::npos);
   CAF_CHECK_EQUAL(run_cli({"get", "precious", "--raw"}).output, "1");
 }
 
@@ -520,7 +520,7 @@ CAF_TEST(operators see members and leaders and lag) {
   // Without a quorum the survivor still answers for itself.
   nodes.kill(2);
   CAF_CHECK(comes_true([&] { return ask(1, "--status").value("health", "") == "impaired"; }));
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"status"}).status, 0);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"status"}).status, 4);
   CAF_CHECK(comes_true([&] { return nodes.run_cli(1, {"status", "--check"}).status == 5; }));
   // A node that is silent is down like one that is gone, and does not hold the answer up for long.
   nodes.start(2);

@@ -403,7 +403,7 @@ CAF_TEST(every example of the description gets the described answer) {
   };
   const auto port = nodes.http_port(1);
   for (const auto& example : kahuna::ports::api::examples()) {
-    if (example.path == "/v1/login") continue;  // on the secured cluster below
+    if (example.path == "/v1/login" || example.path == "/v1/logout") continue;  // they need a secured cluster
     auto command = with_room(std::string(example.command));
     for (const auto& [said, here] : known)
       if (const auto at = command.find(said); at != std::string::npos) command.replace(at, said.size(), here);

@@ -134,7 +134,7 @@ CAF_TEST(a transaction on the console) {
   check_console(shell, "exists b/1", "r0 exists" + took);
   check_console(shell, "extend b/1 50000", "r0 extended" + took);
   check_console(shell, "get by bucket b", "r0 b/1 one\nr0 b/2 two\n2 keys" + took, 3);
-  check_console(shell, "get by prefix b/ limit 1", "r0 b/1 one\n1 key" + took + " more", 2);
+  check_console(shell, "get by prefix b limit 1", "r0 b/1 one\n1 key" + took + " more", 2);
   check_console(shell, "delete b/1", "r0 deleted" + took);
   check_console(shell, "get b/1", "r-1 not found" + took);
   check_console(shell, "get a at 0", "r0 0" + took);
@@ -333,12 +333,12 @@ CAF_TEST(a script whose condition does not hold changes nothing) {
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "seat/12", "ann"}).status, 0);
   const std::string booking = "begin\nset seat/12 ben nx\nset bill/ben 100\ncommit\n";
   const auto refused = nodes.run_cli(1, {}, booking);
-  CAF_CHECK_EQUAL(refused.status, 1);
+  CAF_CHECK_EQUAL(refused.status, 4);
   CAF_CHECK(std::regex_match(refused.output, std::regex("begun" + took + "\nr0 not set" + took + "\n(error: aborted: [^\n]*the condition of line 2[^\n]*\n){2}")));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--check"}, booking).status, 4);
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--format", "json"}, booking).status, 1);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--format", "json"}, booking).status, 4);
   CAF_CHECK(nodes.run_cli(1, {"--exists", "bill/ben"}).output.starts_with("r-1 not found "));
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--on-error", "continue"}, booking).status, 0);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--on-error", "continue"}, booking).status, 4);
   CAF_CHECK(nodes.run_cli(1, {"--exists", "bill/ben"}).output.starts_with("r0 exists "));
   // Several keys are steps, too.
   CAF_CHECK(std::regex_match(nodes.run_cli(1, {}, "begin\nset bill/ben 1\nget bill/ben gone\ndelete bill/ben gone\ncommit\nexists bill/ben\n").output,

@@ -130,7 +130,7 @@ CAF_TEST(a tiny memory for ephemeral keys needs a unit) {
 CAF_TEST(numbers are whole and within their range) {
   for (const auto* wrong : {"", "x", "1x", "-1", "1.5", "0", "4097", "99999999999999999999999"})
     check_refused({"--partitions", wrong}, {"--partitions", "1 to 4096"});
-  check_refused({"--history-max-age", "7"}, {"--history-max-age", "for days write 7d"});
+  check_refused({"--history-max-age", "7"}, {"--history-max-age", "write 7d"});
   check_refused({"--max-value-size", "16777217"}, {"--max-value-size", "16777216"});
   check_refused({"--ephemeral-max-bytes", "12 potatoes"}, {"--ephemeral-max-bytes"});
   check_refused({"--ephemeral-max-bytes", "99999999999999GiB"}, {"--ephemeral-max-bytes"});

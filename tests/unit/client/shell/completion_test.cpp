@@ -96,7 +96,7 @@ CAF_TEST(completion goes by position) {
       {"keys p ", "after as before limit reverse"},
       {"undo ", "by"},
       {"undo k ", "as"},
-      {"undo k as of 5m ", "except nx shown yes"},
+      {"undo k as of 5m ", "except nx preview shown yes"},
       {"delete k # ", ""},
       {"begin ", "as locking=optimistic locking=pessimistic timeout="},
       {"begin locking=p", "locking=pessimistic"},

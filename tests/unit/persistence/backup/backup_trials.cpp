@@ -99,7 +99,10 @@ std::string try_differences(std::uint64_t seed) {
     const std::string key(1, name);
     const bool is_of_session =
         (wanted.contains(key) && wanted.at(key).is_of_session) || (present.contains(key) && present.at(key).is_of_session);
-    const auto* expected = live(is_of_session ? present : wanted, key);
+    const bool is_only_renewed = wanted.contains(key) && present.contains(key) && live(wanted, key) == nullptr &&
+                                 wanted.at(key).revision == present.at(key).revision &&
+                                 wanted.at(key).value == present.at(key).value;
+    const auto* expected = live(is_of_session || is_only_renewed ? present : wanted, key);
     const auto* is = live(after, key);
     if ((is != nullptr) != (expected != nullptr)) return key + (is != nullptr ? " is there" : " is not there");
     if (is != nullptr && (is->value != expected->value || is->expires_at_ms != expected->expires_at_ms))

@@ -274,7 +274,7 @@ CAF_TEST(advice leads to the right value) {
 
 CAF_TEST(the end of json lines shows whether they are complete) {
   const std::string settings = R"({"key":"abc","value":"42","db":{"port":1}})";
-  CAF_CHECK(remark_on_only_line(settings, {}).value_or("").ends_with("add: format json"));
+  CAF_CHECK(doubt_about_only_line(settings, {}).value_or("").ends_with("add: format json"));
   CAF_CHECK_EQUAL(keys_in(settings, "format json"), "key=abc|value=42|db/port=1|");
   CAF_CHECK(!is_unfinished_export(settings, {}));
   const kv::listed_key item{.key = "a", .value = "1", .revision = 0, .modified = timestamp{9}};
