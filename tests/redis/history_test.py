@@ -125,8 +125,9 @@ class Rules(unittest.TestCase):
 
     def test_a_rule_that_longer_ones_override_draws_a_note(self) -> None:
         self.assertIn("a longer prefix (redis0: 1h or less)", self.said("-e", "cluster set history redis0 10m no backups"))
-        self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h or less)", self.cluster.ask("cluster", "set", "history", "r", "7d")["note"])
-        for command in ("cluster set history redis1 1h", "cluster set history redis2: 10m", "cluster set history r off"):
+        note = self.cluster.ask("cluster", "set", "history", "r", "7d")["note"]
+        self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h or less)", note)
+        for command in ("cluster set history redis1 1h or less", "cluster set history redis2: 10m", "cluster set history r off"):
             self.assertNotIn("longer prefix", self.said("-e", command))
 
     def test_a_short_rule_costs_other_keys_no_moment(self) -> None:

@@ -118,7 +118,7 @@ CAF_TEST(the run script shows a session and goes on with its data) {
   CAF_MESSAGE(first.output);
   CAF_CHECK_EQUAL(first.status, 0);
   CAF_CHECK(first.output.find("\nr0 10.0.0.7:8080 ") != std::string::npos);
-  CAF_CHECK(first.output.find("kahuna> lock migration ex 5s note worker-1\nlocked ") != std::string::npos);
+  CAF_CHECK(first.output.find("kahuna> lock migration ex 5s wait 10s note worker-1\nlocked ") != std::string::npos);
   CAF_CHECK(first.output.find(" worker-1\nkahuna> eset ") != std::string::npos);
   const auto second = run_script(command, directory);
   CAF_CHECK_EQUAL(second.status, 0);

@@ -143,7 +143,7 @@ CAF_TEST(a transaction on the console) {
   check_console(shell, "get a", "r1 3" + took);
   check_console(shell, "get by bucket b", "r0 b/2 two\n1 key" + took, 2);
   check_console(shell, "eget c", "r0 ephemeral" + took);
-  CAF_CHECK_EQUAL(shell.end(), 0);
+  CAF_CHECK_EQUAL(shell.end(), 4);
 }
 
 CAF_TEST(a transaction in json) {

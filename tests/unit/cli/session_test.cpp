@@ -264,7 +264,13 @@ CAF_TEST(requests as json are answered under their ids) {
   // Likewise where many are under way.
   output.str("");
   std::istringstream more("{\"id\":1,\"command\":[\"get\",\"a\"]}\n{\"id\":2,\"command\":[\"get\",\"b\"]}\n");
-  s.run_lines_at_once(more, [](const request&, const std::function<void(outcome)>& done) { done(kv::get_response{}); }, {});
+  const auto find_nothing = [](const request& asked, const std::function<void(outcome)>& done) {
+    if (std::holds_alternative<kv::several_keys_command>(std::get<kv::statement>(asked).what))
+      done(several_answer{{{"a", {}}, {"b", {}}}});
+    else
+      done(kv::get_response{});
+  };
+  s.run_lines_at_once(more, find_nothing, {});
   CAF_CHECK(output.str().starts_with(R"({"id":1,"op":"get","key":"a")"));
   CAF_CHECK(output.str().find("\n" R"({"id":2,"op":"get","key":"b")") != std::string::npos);
   // Its answer would have no id.

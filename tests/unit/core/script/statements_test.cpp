@@ -43,7 +43,7 @@ CAF_TEST(examples) {
       {"RETURN round(2.5, 0)", "2.0"},
       {"SWITCH 'b' CASE 'a', 'b' THEN RETURN 1 ELSE RETURN 2 END", "1"},
       {"GET z", "not found null (z r-1)"},
-      {"LET a = 'z' GET a", "found '10' (a r0)"},
+      {"LET a = 'z' GET 'a'", "found '10' (a r0)"},
       {"SET a 1 SET a 2", "set null (a r1 written)"},
       {"SET b 1 SET a 1 NX RETURN NOT SET", "true"},
       {"GET z SET b 1 RETURN NOT FOUND", "true"},
@@ -67,7 +67,7 @@ CAF_TEST(examples) {
 CAF_TEST(the result is the answer of the last statement) {
   check_scripts({
       {"EXISTS a", "exists true (a r0)"},
-      {"LET e = EXISTS z", "not found null (z r-1)"},
+      {"LET e = EXISTS z", "not found false (z r-1)"},
       {"LET v = GET a RETURN v", "'10' (a r0)"},
       {"LET v = GET a LET w = to_str(v)", "'10'"},
       {"LET e = EXISTS a RETURN [e || false, true && e]", "[true, true]"},
@@ -86,7 +86,7 @@ CAF_TEST(the result is the answer of the last statement) {
       {"SET a 1 EX 5ms LET v = GET a RETURN [rev(v), revision(v), expires(v), rev(v + 0), expires(trim(v))]",
        "[1, 1, 1800000000000, -1, 0]"},
   });
-  CAF_CHECK_EQUAL(keys_after("SET a null SET b true SET c 2.50 SET `end` -1"), "a= b=true c=2.5 end=-1");
+  CAF_CHECK_EQUAL(keys_after("SET a '' SET b true SET c 2.50 SET `end` -1"), "a= b=true c=2.5 end=-1");
 }
 
 CAF_TEST(a statement becomes its request) {
@@ -185,7 +185,7 @@ CAF_TEST(transactions) {
       {"BEGIN (autoCommit=1) COMMIT END", "invalid 1:19: autoCommit expects true or false, not '1'"},
       {"BEGIN (timeout=600001) COMMIT END", "invalid 1:16: timeout expects milliseconds from 1 to 600000, not '600001'"},
       {"BEGIN (timeout=@t) COMMIT END", "invalid 1:16: there is no parameter @t…"},
-      {"BEGIN (timeout=1, timeout=2) COMMIT END", "invalid 1:19: timeout is given twice…"},
+      {"BEGIN (timeout=1s, timeout=2s) COMMIT END", "invalid 1:20: timeout is given twice…"},
       {"BEGIN (snapshot=0) COMMIT END", "invalid 1:17: snapshot expects milliseconds from 1…"},
       {"BEGIN (speed=1) COMMIT END", "invalid 1:8: BEGIN has no option 'speed'; expected timeout, snapshot, autoCommit…"},
       {"BEGIN (snapshot=1) IF false THEN DELETE a END END", "invalid 1:34: a script with a snapshot can't write…"},
@@ -282,7 +282,7 @@ CAF_TEST(a script is checked as a whole before it runs) {
       {"RETURN len()", "invalid 1:8: len expects 1 argument, not 0"},
       {"RETURN substring(1, 2, 3, 4)", "invalid 1:8: substring expects 2 or 3 arguments, not 4"},
       {"SET a 1 NX XX", "invalid 1:12: NX and XX contradict each other…"},
-      {"SET a 1 EX 1 EX 2", "invalid 1:14: EX is given twice…"},
+      {"SET a 1 EX 1s EX 2s", "invalid 1:15: EX is given twice…"},
       {"RETURN 1 GET ''", "invalid 1:14: key is empty…"},
       {"GET 'a\\0'", "invalid 1:5: key contains a NUL byte…"},
       {"GET BY BUCKET '/'", "invalid 1:15: bucket is empty…"},

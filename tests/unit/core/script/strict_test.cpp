@@ -108,7 +108,8 @@ CAF_TEST(times) {
 
 CAF_TEST(the newer words remain names) {
   for (const std::string word : {"strict", "add", "eadd", "require", "keepttl", "after", "before", "reverse", "limit"}) {
-    check_outcome("LET " + word + " = 2 SET " + word + ' ' + word + " CMP " + word + " RETURN NOT SET && " + word + " == 2",
+    check_outcome("LET " + word + " = GET " + word + " LET " + word + " = 2 SET " + word + ' ' + word + " CMP " + word +
+                      " RETURN NOT SET && " + word + " == 2",
                   "true");
     check_outcome("FOR " + word + " IN [1] DO LET l = GET BY BUCKET q LIMIT " + word + " END RETURN count(l)", "1");
   }
