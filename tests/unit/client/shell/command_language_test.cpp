@@ -133,7 +133,7 @@ CAF_TEST(set and its conditions) {
 
 CAF_TEST(values are quoted or bare and kept as typed) {
   for (const auto* value : {"0", "-0", "007", "-12", "3.14", "1e9", "1.50E-3", "true", "TRUE", "False", "99999999999999999999999999", "hello",
-                            "10.0.0.7:8080", "/usr/bin", "nx", "1.", ".5", "-", "a@b.c"})
+                            "10.0.0.7:8080", "/usr/bin", "nxt", "1.", ".5", "-", "a@b.c"})
     check(std::vector<good_line>{{"set a "s + value, on_key("set", "a", set_request{.key = "a", .value = value})}});
   check(std::vector<bad_line>{
       {"set a +1", 7, "unexpected character +; put a key or value with it in quotes"},
@@ -328,7 +328,7 @@ CAF_TEST(lists and their pages) {
 CAF_TEST(transactions are known words) {
   check(std::vector<good_line>{
       {"begin", about_transaction("begin", begin_command{})},
-      {"BEGIN locking=optimistic timeout = 500 as of now", about_transaction("begin", begin_command{locking_mode::optimistic, 500, {}, true})},
+      {"BEGIN locking=optimistic timeout = 500ms as of now", about_transaction("begin", begin_command{locking_mode::optimistic, 500, {}, true})},
       {"begin locking=pessimistic", about_transaction("begin", begin_command{})},
       {"begin as of 115596328968060933", about_transaction("begin", begin_command{.as_of = timestamp{115596328968060933}})},
       {"commit", about_transaction("commit", commit_step{})},
@@ -501,6 +501,7 @@ CAF_TEST(what is missing or too much is pointed at) {
       {"history a b", 11, "expected limit, before or end of line, found b"},
       {"delete a cmprev 1 cmprev 2", 19, "cmprev is given twice"},
       {"delete a cmp", 13, "expected a value, found end of line"},
+      {"set a nx", 7, "nx may be the option or the VALUE; for the option, give the VALUE before it, and for the text, write 'nx' with the quotes"},
       {"add a", 6, "expected a whole number, found end of line"},
       {"add a 1.5", 7, "expected a whole number, found 1.5"},
       {"add a 1 least 2", 9, "expected min, max or end of line, found least"},
@@ -577,7 +578,7 @@ CAF_TEST(statements written at random are read back) {
     }
     if (dice.chance(1, 3)) {
       request.expires = std::chrono::milliseconds(dice.below(1'000'000));
-      options.push_back(draw_case("ex", dice) + blanks(dice) + std::to_string(request.lifetime_ms()));
+      options.push_back(draw_case("ex", dice) + blanks(dice) + std::to_string(request.lifetime_ms()) + "ms");
     }
     std::string line = draw_case("set", dice) + blanks(dice) + write_quoted(request.key, dice) + blanks(dice) +
                        write_quoted(request.value.view(), dice);

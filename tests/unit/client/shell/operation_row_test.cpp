@@ -20,7 +20,7 @@ namespace {
 // Builds a statement from the row's words.
 std::string line_of(const shell::command_row& row, const std::string& prefix) {
   auto line = prefix + row.name;
-  for (const auto& argument : row.arguments) line += argument.label == "KEY" ? " k" : " 1";
+  for (const auto& argument : row.arguments) line += argument.label == "KEY" ? " k" : argument.label == "TIME" ? " 1s" : " 1";
   return line;
 }
 

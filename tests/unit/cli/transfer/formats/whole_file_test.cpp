@@ -337,18 +337,18 @@ CAF_TEST(values that other readers take differently get a remark) {
   CAF_CHECK(read_file(R"(A='pa$$1#\b')", "format env").value().remarks.empty());
 }
 
-CAF_TEST(a quote that swallows later entries gets a remark) {
-  const auto has_remark = [](const std::string& text, const std::string& options) {
-    const auto remarks = remarks_on(text, options);
-    return remarks.starts_with("line 2: ") && remarks.contains("close the quote");
+CAF_TEST(a quote that swallows later entries raises a doubt) {
+  const auto has_doubt = [](const std::string& text, const std::string& options) {
+    const auto doubt = read_file(text, options).value().doubt;
+    return doubt && doubt->line == 2 && doubt->message.contains("close the quote");
   };
-  CAF_CHECK(has_remark("A=1\nB=\"open\nC=2\nD=27\"\n", "format env"));
-  CAF_CHECK(has_remark("A=1\nB='open\nexport C=2\n# the users'\n", "format env without B"));
-  CAF_CHECK(has_remark("key,value\na,\"open\nb,27\"\n", "format csv"));
-  CAF_CHECK(has_remark("key;value\n\"a;1\nb\";2\n", "format csv"));
-  CAF_CHECK(has_remark("key,value,note\na,1,\"open\nb,2,27\"\n", "format csv value value"));
-  CAF_CHECK_EQUAL(remarks_on("A=\"-----BEGIN-----\nMIIB\nYQ==\n-----END-----\"\nB='C=1\ntwo'\n", "format env"), "");
-  CAF_CHECK_EQUAL(remarks_on("key,value\na,\"one\ntwo\"\nb,\"1,2\"\n", "format csv"), "");
+  CAF_CHECK(has_doubt("A=1\nB=\"open\nC=2\nD=27\"\n", "format env"));
+  CAF_CHECK(has_doubt("A=1\nB='open\nexport C=2\n# the users'\n", "format env without B"));
+  CAF_CHECK(has_doubt("key,value\na,\"open\nb,27\"\n", "format csv"));
+  CAF_CHECK(has_doubt("key;value\n\"a;1\nb\";2\n", "format csv"));
+  CAF_CHECK(has_doubt("key,value,note\na,1,\"open\nb,2,27\"\n", "format csv value value"));
+  CAF_CHECK(!read_file("A=\"-----BEGIN-----\nMIIB\nYQ==\n-----END-----\"\nB='C=1\ntwo'\n", "format env").value().doubt);
+  CAF_CHECK(!read_file("key,value\na,\"one\ntwo\"\nb,\"1,2\"\n", "format csv").value().doubt);
 }
 
 CAF_TEST(an exported variable is read back unchanged) {
