@@ -98,7 +98,7 @@ export default {
     assert.equal(await other.locator('textarea').count(), 0);
 
     await button(page, 'Log out').click();
-    await button(other, 'Log in').waitFor();
+    for (const tab of [page, other]) await button(tab, 'Log in').waitFor();
   }),
 
   'a draft survives a new login of its user': onSecuredNode(async (admin, open) => {
