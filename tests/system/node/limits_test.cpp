@@ -536,8 +536,8 @@ CAF_TEST(a one-shot of no sense is an error of the command and not of its use) {
       {"--set", "k", "--value", "v", "--nx", "--xx"}, {"--set", "k", "--value", "v", "--expires", "-1"},
       {"--set", "k", "--value", "v", "--expires", "3155760000001"}, {"--set", "k", "--value", "v", "--cmprev", "-2"},
       {"--set", "", "--value", "v"}, {"--set", "__kahuna:k", "--value", "v"}, {"--get", std::string(4097, 'k')},
-      {"--get", "k", "--at", "-1"}, {"--extend", "k", "--expires", "-1"}, {"--get-by-bucket", ""}, {"--get-by-prefix", "/"},
-      {"--scan-by-prefix", "__kahuna:"}};
+      {"--get", "k", "--at", "-1"}, {"--extend", "k", "--expires", "-1"}, {"--get-by-bucket", ""}, {"--get-by-bucket", "/"},
+      {"--get-by-prefix", "__kahuna:x/"}, {"--scan-by-prefix", "__kahuna:"}};
   for (const bool is_ephemeral : {false, true})
     for (auto arguments : refused) {
       if (is_ephemeral) arguments.push_back("--ephemeral");
@@ -555,6 +555,7 @@ CAF_TEST(a one-shot of no sense is an error of the command and not of its use) {
       CAF_CHECK_EQUAL(object.value("code", ""), "invalid_argument");
     }
   CAF_CHECK(nodes.run_cli(1, {"--get", "k"}).output.starts_with("r-1 not found "));
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--get-by-prefix", "/"}).status, 0);
 }
 
 CAF_TEST(bytes that are no text come back as they were given) {
